@@ -287,6 +287,7 @@ void check_buckets(const evidence& e, findings& out) {
 
 void check_replies(const evidence& e, findings& out) {
   constexpr std::chrono::milliseconds slack{100};
+  constexpr int waits_max = 5;
   for (const auto& op : e.operations.operations()) {
     if (op.must_succeed && op.result != outcome::ok)
       out.push_back({"serves again after faults", describe(op, e.cluster), op.invoked});
@@ -299,6 +300,9 @@ void check_replies(const evidence& e, findings& out) {
     auto allowed = op.is_read() ? e.cluster.read_timeout : e.cluster.write_timeout;
     if (!op.is_read() && op.request.begins_with_read())
       allowed += e.cluster.read_timeout;
+    if (e.bucket(op.request.bucket)
+            .is_convergent()) // A large key may wait for a replica with all of the quorum's writes.
+      allowed += waits_max * e.cluster.read_timeout;
     auto began = op.invoked; // A pipelined write of a session has its time after the writes before it.
     for (const auto* x = &op; x->request.seen.follows; --x)
       began = std::max(began, std::prev(x)->completed);

@@ -209,6 +209,11 @@ void world::impl::start(size_t n) {
   }
   if (opts.adjust)
     opts.adjust(n, *env);
+  // With a crdt bucket, members agree on expiry periods by themselves, which rules out a downgrade.
+  if (const auto& all = opts.cluster.buckets;
+      std::any_of(all.begin(), all.end(), [](const auto& b) { return b.is_convergent(); }) &&
+      ((x.clock && x.speaks.newest >= first_with_periods) || (!rings.empty() && rings.back().ring->uses_periods())))
+    env->speaks.newest = std::max(env->speaks.newest, first_with_periods);
   x.speaks = env->speaks;
   auto steady = [this] {
     return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now()).count());
