@@ -40,7 +40,7 @@ struct join_side {
   }
   /// @pre This side lacks the run.
   bool has_collected(const slot_name& name, const run& x) {
-    if (!is_read || !in.head().ahead)
+    if (!is_read || !in.head().ahead || x.reset.counter != 0) // A third answer may need the reset.
       return clocks.contains(x.last_write());
     return in.more() && in.slot().name == name ? slot_has_seen(x.last_write()) : key_has_seen(name, x.last_write());
   }
