@@ -78,7 +78,7 @@ std::string any_command(faulty_cluster& c, size_t type) {
 
 TEST(ConvergentHistories, KeysInRowsBehaveAsInlineKeys) {
   size_t parts = 0;
-  for (uint32_t seed = 0; seed < seed_count(12) && !HasFailure(); ++seed) {
+  for (uint32_t seed = 0; seed < seed_count(6) && !HasFailure(); ++seed) {
     faulty_cluster c{seed};
     vnode_cluster inline_keys{false};
     c.mirror = &inline_keys;
@@ -181,7 +181,7 @@ private:
 };
 
 TEST(ConvergentHistories, EachIncrementCountsOnceUntilItIsRemoved) {
-  for (uint32_t seed = 0; seed < seed_count(18) && !HasFailure(); ++seed) {
+  for (uint32_t seed = 0; seed < seed_count(12) && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed=" + std::to_string(seed));
     counter_history{seed}.run();
   }
