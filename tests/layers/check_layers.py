@@ -72,8 +72,8 @@ IMPURE_CODE = re.compile(
     r"\b(?:system_clock|steady_clock|high_resolution_clock|utc_clock)\b"
     r"|\brandom_device\b|\bs?rand\s*\(|\bthread_local\b|\b(?:clock_gettime|gettimeofday)\s*\("
     r"|(?<![\w.>])(?:std::|::)?time\s*\(\s*(?:nullptr|NULL|0)\s*\)")
-# A pause point decides when a thread runs, and never what it computes.
-PAUSE_POINTS = ("base/pause_point.hpp", "thread_local")
+# Pause points and pacing decide when work runs, and never what it computes.
+PAUSE_POINTS = (("base/pause_point.hpp", "thread_local"), ("base/pacing.hpp", "thread_local"))
 
 SOURCES = (".hpp", ".cpp", ".h", ".hh", ".hxx", ".cc", ".cxx", ".ipp", ".inl")
 INCLUDE = re.compile(r'^\s*#\s*(?:include|include_next|import)\s*(?:"([^"]+)"|<([^>]+)>|(\w+))')
@@ -239,7 +239,7 @@ def check_source(root, source):
     if PURE.match(source.path):
         for number, line in enumerate(source.code, 1):
             found = IMPURE_CODE.search(line)
-            if found and (source.path, found.group(0)) != PAUSE_POINTS:
+            if found and (source.path, found.group(0)) not in PAUSE_POINTS:
                 yield number, (f"{source.folder}/ is pure: {found.group(0).strip()} is a clock, randomness or hidden state; time "
                                "and random numbers come in as arguments")
 

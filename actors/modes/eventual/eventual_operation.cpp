@@ -152,7 +152,9 @@ void eventual_operation::on_deadline() {
     context_.refuse(*this, errc::timeout, {});
   else if (writing())
     put_->deadline_passed(*this);
-  else if ((convergent_ && convergent_->queued) || waits_for_leader())
+  else if (waits_for_leader())
+    context_.refuse(*this, errc::timeout, "no replica had all writes of the read quorum before the deadline");
+  else if (convergent_ && convergent_->queued)
     context_.reply_failure(*this, too_busy_to_plan().value());
   else
     get_->deadline_passed(*this);
