@@ -143,7 +143,10 @@ bool vnode::enter_convergent(const dot& id, std::string_view key, std::string_vi
   written.add(id);
   stored.save(std::move(*object), written, clock_);
   auto after = convergent::upkeep_of(stored.record());
-  auto is_whole = was_large || stored.is_large() || is_written_whole(id, delta.size(), stored.record().size());
+  // The store joins without the clock, so a late reset would bring back an earlier state of a dropped run.
+  auto has_resets = stored.where().uses_periods && convergent::upkeep_of(delta).reset != 0;
+  auto is_whole =
+      has_resets || was_large || stored.is_large() || is_written_whole(id, delta.size(), stored.record().size());
   after.has_seen |= !is_whole; // The store joins the delta without stripping it.
   convergent::pacing uninterrupted{nullptr};
   stored.commit();
