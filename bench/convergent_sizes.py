@@ -21,7 +21,7 @@ from imports import checked  # type: ignore[import]
 from measure import cpu_seconds, median_row
 from turns import Row
 
-SMALL, LARGE, BATCH = 10, 250_000, 2000
+SMALL, LARGE, BATCH = 10, 250_000, 10_000
 STEPS, CROWD_STEPS = 300, 20
 Step = Sequence[Sequence[object]]  # One command for each client.
 
@@ -49,9 +49,9 @@ class SizeBench:
     def fill(self, size: int) -> None:
         for first in range(0, size, BATCH):
             names = [member(n) for n in range(first, min(first + BATCH, size))]
-            scored = [word for name in names for word in (random.randrange(10**6), name)]
+            scored = [word for pair in enumerate(names, first) for word in pair]
             for command in (("SADD", f"set{size}", *names), ("PFADD", f"sketch{size}", *names), ("ZADD", f"board{size}", *scored)):
-                checked(self.clients[0], [command])
+                harness.wait_until(lambda: isinstance(self.clients[0].call(*command), int), 60, f"{command[1]} takes a batch")
 
     def cost(self, steps: Sequence[Step]) -> Row:
         """Returns the cost per command."""
