@@ -85,7 +85,7 @@ class RedisCommands(ClusterCase):
         missing -= {name for name in missing if " " in name and name.split()[0] in missing}  # A command stands for its subcommands.
         mentioned_but_known = {"DUMP", "MIGRATE", "OBJECT", "RESTORE"}
         self.assertEqual(listed("Missing") - mentioned_but_known, missing)
-        added = {name for name in ours - theirs if not name.startswith(("KV.", "SENTINEL"))}
+        added = {name for name in ours - theirs if not name.startswith(("KV.", "SENTINEL", "CLIENT NO-LIMIT"))}
         compare = self.assertLessEqual if self.is_7_0 else self.assertEqual
         compare(listed("From Redis 8 and Valkey 9"), added)
 
@@ -97,7 +97,7 @@ class RedisCommands(ClusterCase):
             return [command[0], command[1], sorted(command[2]), *command[3:6], sorted(command[6]), command[7], keys]
 
         with self.node.client() as client:
-            names = [name for name in client.call("COMMAND", "LIST") if not name.startswith((b"kv.", b"sentinel"))]
+            names = [name for name in client.call("COMMAND", "LIST") if not name.startswith((b"kv.", b"sentinel", b"client|no-limit"))]
             self.assertGreater(len(names), 100)
             ours, theirs = client.call("COMMAND", "INFO", *names), self.redis.call("COMMAND", "INFO", *names)
         compared = 0
