@@ -112,6 +112,17 @@ TEST(ExpiryPeriods, AQuorumSeesARemovalWhoseResetWasDroppedBefore) {
   }
 }
 
+TEST(ExpiryPeriods, AFinalRunStaysUntilItsLateIncrementsHaveArrived) {
+  for (size_t late : {1, 3}) { // An owner, or a fallback.
+    vnode_cluster c;
+    c.call("incr", {0});
+    c.call("incr", {0, late});
+    c.call("del", {0, late});
+    c.deliver(c.history.front(), {late});
+    EXPECT_EQ(c.call("exists", {late}), "0");
+  }
+}
+
 TEST(ExpiryPeriods, AnObjectOfRelease04OpensUnchanged) {
   const std::string hex =
       "40000000001a010100000000000000040500000000000000c0843d0003b4883d00000504656767733000010000000000000002020201000c"
