@@ -329,7 +329,8 @@ void request_table::on_answer(node_id from, replica_answer answer, monotonic at)
     return;
   }
   auto& x = *found->second;
-  if (answer.what != replica_answer::kind::given || answer.durable) // Else it owes another one.
+  auto is_queued = answer.what == replica_answer::kind::progress && !x.has_primary();
+  if (!is_queued && (answer.what != replica_answer::kind::given || answer.durable)) // Else it owes another one.
     x.settle_with(from);
   if (x.log)
     x.log->answered(env->name_of(from), answer, now);

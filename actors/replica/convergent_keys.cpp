@@ -60,6 +60,16 @@ result<void> convergent_keys::with_rows(held_vnode& at, const answer_fn& answer,
   }
 }
 
+void convergent_keys::queue(size_t source, uint64_t request, key_turns::job x, const answer_fn& answer) {
+  if (uses_periods() && commit_.may_wait()) { // A coordinator of release 0.4 does not expect this answer.
+    replica_answer a;
+    a.request = request;
+    a.what = replica_answer::kind::progress;
+    answer(source, std::move(a));
+  }
+  turns_.add(std::move(x), answer);
+}
+
 result<std::string> convergent_keys::record_of(const held_vnode& at, std::string_view key) {
   auto stored = commit_.objects().latest(at.node.id(), key);
   CREMA_CHECK(to_result(stored.what));

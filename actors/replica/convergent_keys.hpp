@@ -17,6 +17,8 @@ public:
   bool uses_periods() const { return vnodes_.ring().uses_periods(); }
   key_turns& turns() { return turns_; }
   const key_turns& turns() const { return turns_; }
+  /// Adds the job of a request, and tells its coordinator to wait longer.
+  void queue(size_t source, uint64_t request, key_turns::job x, const answer_fn& answer);
 
   /// The key's record, with the writes in the batch. Empty: there is none.
   result<std::string> record_of(const held_vnode& at, std::string_view key);

@@ -113,6 +113,7 @@ void read_queue::answer_large(read r, const answer_fn& answer) {
   if (convergent_.turns().is_full())
     return answer(r.source, std::move(refusal));
   key_turns::job later{r.at->id, {}, {}, r.key.size() + r.selection.size()};
+  auto source = r.source;
   later.work = [this, refusal, id = later.vnode, queued = std::move(r),
                 until = env_->own_time() + env_->config.read_timeout / 2](const answer_fn& to) mutable {
     queued.at = vnodes_.get(id);
@@ -120,7 +121,7 @@ void read_queue::answer_large(read r, const answer_fn& answer) {
       return to(queued.source, std::move(refusal));
     read_large(queued, true, to);
   };
-  convergent_.turns().add(std::move(later), answer);
+  convergent_.queue(source, refusal.request, std::move(later), answer);
 }
 
 bool read_queue::read_large(const read& r, bool may_write, const answer_fn& answer) {

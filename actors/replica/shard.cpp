@@ -108,16 +108,18 @@ void shard::write_convergent(size_t source, replica_op& op, held_vnode& at, cons
   };
   if (turns.is_full())
     return refuse(op, answer);
+  constexpr std::chrono::seconds wait_max{5}; // Far less than the time after which a missing write counts as lost.
   auto bytes = op.key.size() + op.data.size();
+  auto request = op.request;
   auto write = [this, source, refuse, queued = std::move(op),
-                until = env_->own_time() + env_->config.write_timeout](const answer_fn& later) mutable {
+                until = env_->own_time() + wait_max](const answer_fn& later) mutable {
     auto found = vnodes_.find(queued);
     if (!found || env_->own_time() > until)
       return refuse(queued, later);
     rules_of(queued.bucket)->handle(source, queued, *found, later);
     commit_.write_if_large(later);
   };
-  turns.add({at.id, std::move(write), {}, bytes, true}, answer);
+  convergent_.queue(source, request, {at.id, std::move(write), {}, bytes, true}, answer);
 }
 
 bool shard::is_convergent(bucket_id id) const {

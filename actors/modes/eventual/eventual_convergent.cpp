@@ -158,9 +158,7 @@ result<void> eventual_operation::on_plan(std::optional<convergent::write_plan> p
     return {};
   }
   reply_ = std::move(plan->reply);
-  constexpr size_t large_intent_bytes = size_t{16} << 10;
-  constexpr std::chrono::seconds patience{5};
-  if (x.is_step || has_removed_part() || plan->intent.size() >= large_intent_bytes)
+  if (x.is_step || has_removed_part())
     x.patient_until = context_.now + patience;
   x.adds_content = convergent::adds_content(plan->intent);
   x.intent = std::move(plan->intent);

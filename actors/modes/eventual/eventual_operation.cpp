@@ -71,6 +71,10 @@ void eventual_operation::go_on() {
 
 void eventual_operation::on_answer(node_id from, replica_answer answer) {
   using kind = replica_answer::kind;
+  if (answer.what == kind::progress && convergent_) {
+    convergent_->patient_until = std::max(convergent_->patient_until, began + patience);
+    return;
+  }
   vnode_id vnode{bucket->id, partition};
   auto refused = answer.what == kind::refused;
   auto incomplete = refused && answer.status == errc::incomplete;
@@ -142,9 +146,8 @@ void eventual_operation::on_ring() {
 }
 
 bool eventual_operation::take_more_time() {
-  if (has_deadline_of_write())
-    return !answered && convergent_ && context_.now < convergent_->patient_until;
-  return std::exchange(waits_for_disk_, false) && !answered;
+  auto waits = std::exchange(waits_for_disk_, false) && !has_deadline_of_write();
+  return !answered && (waits || (convergent_ && context_.now < convergent_->patient_until));
 }
 
 void eventual_operation::on_deadline() {

@@ -28,6 +28,8 @@ public:
   static constexpr uint64_t ask_all_every = 16;
   /// A read that slow disks refuse is repeated for this many read timeouts. After that the client gets BUSY.
   static constexpr int disk_wait_timeouts = 5;
+  /// A request that a replica has queued as long work on a large key does not time out before this.
+  static constexpr std::chrono::seconds patience{6};
 
   eventual_operation(operation_context& context, request_state t, eventual_requests::counts& counts);
 
@@ -141,7 +143,7 @@ private:
     std::optional<search> leader;
     uint32_t steps = 0;                  // Of a removal, as far as they are acknowledged.
     bool is_step = false;                // The intent is such a step.
-    protocol::monotonic patient_until{}; // A large write gets more time than the write timeout.
+    protocol::monotonic patient_until{}; // No deadline ends the request before this.
     // Only causal buckets use the rest.
     protocol::dot_clock causes;    // The dot source must have these writes.
     std::optional<node_id> behind; // The last dot source that lacked one.

@@ -300,9 +300,8 @@ void check_replies(const evidence& e, findings& out) {
     auto allowed = op.is_read() ? e.cluster.read_timeout : e.cluster.write_timeout;
     if (!op.is_read() && op.request.begins_with_read())
       allowed += e.cluster.read_timeout;
-    if (e.bucket(op.request.bucket)
-            .is_convergent()) // A large key may wait for a replica with all of the quorum's writes.
-      allowed += waits_max * e.cluster.read_timeout;
+    if (e.bucket(op.request.bucket).is_convergent()) // Requests for large keys get more time.
+      allowed += std::max<std::chrono::milliseconds>(waits_max * e.cluster.read_timeout, std::chrono::seconds{6});
     auto began = op.invoked; // A pipelined write of a session has its time after the writes before it.
     for (const auto* x = &op; x->request.seen.follows; --x)
       began = std::max(began, std::prev(x)->completed);

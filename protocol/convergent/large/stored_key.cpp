@@ -18,21 +18,10 @@ void stored_key::select_for(std::string_view other, const dot_clock& clock, bool
   slot_reader in{other};
   auto is_part = in.head().what == form::part;
   entry_.is_key_wide = !is_part && !in.head().seen.empty();
-  if (entry_.is_key_wide) {
-    auto held = head_->item_dots, at_risk = decode_seen(in.head().seen).value_or(dot_clock{});
-    held.meet(clock);
-    at_risk.meet(held);
-    if (!is_from_peer && at_risk == held && head_->run_slots == 0 && head_->untidy.empty()) {
-      extent_ = extent::replaced; // The write removes all that the rows hold.
-      return;
-    }
-    auto written = at_risk.empty() ? journal_entry{} : read_journal(*head_, rows_, at_risk);
-    if (!written) {
-      extent_ = extent::everything;
-      return;
-    }
-    selected_.merge(written->names);
-  }
+  if (entry_.is_key_wide)
+    select_covered(decode_seen(in.head().seen).value_or(dot_clock{}), clock, is_from_peer);
+  if (extent_ != extent::selected)
+    return;
   byte_reader listed{is_part ? in.head().summary : ""};
   for (listed.bytes(); listed.ok() && listed.left() > 0; pacing::charge(300))
     entry_.names.emplace(listed.bytes());
@@ -40,6 +29,33 @@ void stored_key::select_for(std::string_view other, const dot_clock& clock, bool
     if (in.slot().name.is_member())
       entry_.names.insert(entry_.names.end(), in.slot().name.encode());
   selected_.insert(entry_.names.begin(), entry_.names.end());
+}
+
+/// A context that covers only recent items selects those. A write that spares only recent ones replaces the key by
+/// what can outlast it.
+void stored_key::select_covered(dot_clock context, const dot_clock& clock, bool is_from_peer) {
+  auto spared = head_->item_dots;
+  spared.meet(clock);
+  context.meet(spared);
+  spared.subtract(context);
+  auto select_written = [this](const dot_clock& dots) {
+    auto written = dots.empty() ? journal_entry{} : read_journal(*head_, rows_, dots);
+    if (written)
+      selected_.merge(written->names);
+    return written.has_value();
+  };
+  if (select_written(context))
+    return;
+  extent_ = !is_from_peer && select_written(spared) ? extent::replaced : extent::everything;
+  if (extent_ == extent::everything)
+    return;
+  select_untidy(SIZE_MAX);
+  if (head_->run_slots > 0)
+    scan_prefix(rows_.scanner(), row_name(head_->rows_id, row_kind::has_run), {},
+                [this](std::string_view name, auto /*row*/) {
+                  selected_.emplace(name);
+                  return true;
+                });
 }
 
 void stored_key::select_untidy(size_t count) {
@@ -80,8 +96,7 @@ const std::string& stored_key::load() {
   if (extent_ == extent::everything)
     return loaded_ = whole();
   auto out = begin_from(record_, form::object);
-  if (extent_ == extent::selected)
-    add_rows(selected_, out);
+  add_rows(selected_, out);
   return loaded_ = out.take();
 }
 

@@ -68,6 +68,7 @@ private:
   enum class extent : uint8_t { selected, everything, replaced };
   using slot_changes = std::vector<std::pair<encoded_slot, encoded_slot>>; // Before and after.
 
+  void select_covered(dot_clock context, const dot_clock& clock, bool is_from_peer);
   void add_rows(const slot_names& names, slot_writer& out) const;
   slot_names named_by(const selection& wanted) const;
   bool save_in_place(const std::string& object, const slot_changes& changes);
