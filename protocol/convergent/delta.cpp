@@ -15,7 +15,7 @@ namespace {
 class delta_writer {
 public:
   delta_writer(std::string_view intent, std::string_view stored, const assignment& given)
-      : given_(given), head_(slot_reader{intent}.head()), expiries_(stored, intent),
+      : given_(given), head_(slot_reader{intent}.head()), expiries_(stored, intent), read_expiries_(intent),
         removable_(expiries_, given.now_ms, given.horizon_ms), is_purged_whole_(leaves_only_old_periods(stored)),
         out_({form::object, given.past, head_.seen}, intent.size() + given.past.size() + 64) {}
 
@@ -93,7 +93,7 @@ private:
   void take_age(Item& next, const Item& old) const {
     if (!head_.ahead || planted(bug::removal_takes_expiry) || planted(bug::expired_run_continued))
       return;
-    next.copy = std::max(expiries_.expiry_of(age_of(old)), expiries_.expiry_of(age_of(next)));
+    next.copy = std::max(read_expiries_.expiry_of(age_of(old)), read_expiries_.expiry_of(age_of(next)));
     next.born_ms = std::max(next.born_ms, old.born_ms);
   }
 
@@ -172,8 +172,8 @@ private:
   }
 
   const assignment& given_;
-  object_head head_; // Of the intent.
-  periods expiries_;
+  object_head head_;                 // Of the intent.
+  periods expiries_, read_expiries_; // Only those that were read are copied: the others may have been purged.
   removable_ends removable_;
   bool is_purged_whole_, ok_ = true;
   slot_writer out_;

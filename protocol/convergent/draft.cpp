@@ -164,6 +164,9 @@ private:
         begins = std::min(begins, p.since);
       }
     }
+    // An owner may still have a period that was purged. It must not apply to the new key.
+    if (view_.expiries.all().empty() && !view_.exists() && !write_.changes.empty())
+      slots[0].second = true;
     if (write_.expires_at) {
       auto& cells = slots[std::max<uint64_t>(begins, 1)].first.cells;
       cells.insert(cells.begin(), expiry_cell());

@@ -31,12 +31,15 @@ struct join_side {
   slot_reader in;
   dot_clock clocks; // Of its replicas.
   bool is_read;
-  lazy_clock of_key{}, of_slot{};
+  lazy_clock of_key{}, of_slot{}, of_periods{};
+  // The `seen` of the unnamed expiry slot applies to all periods.
+  std::string_view periods_seen = in.more() && in.slot().name == slot_name{} ? in.slot().seen : "";
   slot_content content{};
 
   bool key_has_seen(const slot_name& name, const dot& id) {
     return clocks.contains(id) ||
-           (!name.is_period() && of_key.of(in.head().ahead.value_or(in.head().seen)).contains(id));
+           (name.is_period() ? of_periods.of(periods_seen) : of_key.of(in.head().ahead.value_or(in.head().seen)))
+               .contains(id);
   }
   /// @pre This side lacks the run.
   bool has_collected(const slot_name& name, const run& x) {
@@ -47,7 +50,9 @@ struct join_side {
   bool slot_has_seen(const dot& id) {
     return of_slot.of(in.slot().seen).contains(id) || key_has_seen(in.slot().name, id);
   }
-  bool ok() const { return in.ok() && of_key.ok() && of_slot.ok() && in.head().what <= form::excerpt; }
+  bool ok() const {
+    return in.ok() && of_key.ok() && of_slot.ok() && of_periods.ok() && in.head().what <= form::excerpt;
+  }
 };
 
 /// @param buffer holds the result if it is neither input.
@@ -65,7 +70,7 @@ std::string_view join_seen(std::string_view a, lazy_clock& of_a, std::string_vie
 /// Adds a slot that `other` does not have.
 void add_lone_slot(join_side& owner, join_side& other, slot_writer& out) {
   const auto& slot = owner.in.slot();
-  if (other.in.head().seen.empty())
+  if (other.in.head().seen.empty() && other.periods_seen.empty())
     return out.add(slot);
   owner.in.decode(owner.content);
   auto& [cells, runs] = owner.content;

@@ -17,7 +17,7 @@ namespace {
 std::optional<std::string> merged_sketches(const slot_content& content) {
   commands::hyperloglog_sketch all;
   for (const auto& x : content.cells)
-    if (x.is_sketch && !all.merge(x.value))
+    if (!all.merge(x.value) && x.is_sketch) // SET and RESTORE can write a sketch too.
       return std::nullopt;
   return all.encode();
 }

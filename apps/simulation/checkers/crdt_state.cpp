@@ -54,10 +54,12 @@ std::optional<crdt_state> crdt_state::decode(std::string_view bytes) {
 }
 
 bool crdt_state::removes(const item& x) const {
-  auto in_slot = seen_in.find(x.first);
+  auto is_seen_in = [&](const crdt_slot& slot) {
+    auto found = seen_in.find(slot);
+    return found != seen_in.end() && found->second.contains(x.second);
+  };
   auto is_period = is_expiry(x.first) && !x.first.second.empty();
-  return ((!is_period && seen.contains(x.second)) ||
-          (in_slot != seen_in.end() && in_slot->second.contains(x.second))) &&
+  return ((is_period ? is_seen_in({"expiry", ""}) : seen.contains(x.second)) || is_seen_in(x.first)) &&
          cells.count(x) == 0;
 }
 

@@ -66,6 +66,18 @@ TEST(ExpiryPeriods, AWriteBesideARemovalKeepsItsExpiry) {
     }
 }
 
+TEST(ExpiryPeriods, AnOwnerThatLacksThePurgeGivesANewKeyNoExpiry) {
+  vnode_cluster c;
+  c.call("incr, expire 100");
+  c.call("del");
+  ASSERT_TRUE(c.purge({0}));
+  for (const auto& at : {places{1, 0}, places{1, 0}, places{2, 1}, places{2, 1}})
+    c.call("incr", at);
+  EXPECT_EQ(c.call("get, ttl", {1, 2}), "4 -1");
+  c.settle();
+  EXPECT_EQ(c.call("get, ttl"), "4 -1");
+}
+
 TEST(ExpiryPeriods, AKeyThatIsCreatedAgainHasNoExpiry) {
   for (const auto* end : {"del", "hdel n", "pexpire 1", "expire -1"}) {
     vnode_cluster c;
