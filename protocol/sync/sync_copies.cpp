@@ -183,10 +183,11 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
     out.bootstraps.push_back({v.note.id});
     if (!v.bootstrapped_with) // Else it is being bootstrapped.
       v.bootstrapped_with = std::move(unsure);
-  } else if (!copies.empty() && all_closed(v)) {
-    out.refills.push_back({v.note.id, copies[v.turn(copies.size())], false});
-  } else if (unsure.size() < owners.size() && all_closed(v)) {
-    out.bootstraps.push_back({v.note.id}); // The last source was lost during a refill, so no other will come.
+  } else if (all_closed(v)) {
+    if (!copies.empty())
+      out.refills.push_back({v.note.id, copies[v.turn(copies.size())], false});
+    else if (unsure.size() < owners.size()) // The last source was lost during a refill, so no other will come.
+      out.bootstraps.push_back({v.note.id});
   }
   return false;
 }
