@@ -386,7 +386,10 @@ TEST_P(ConvergentBucket, ServesAnotherBucketWhileAJobIsPaused) {
   read.key = write.key = "k";
   write.what = replica_op::kind::put;
   write.data = convergent::plan_put({}, start_ms, "v", 0).value().intent;
-  EXPECT_TRUE(handle(0, {write}).empty()) << "the job holds its vnode";
+  auto held = handle(0, {write});
+  EXPECT_EQ(held.size(), GetParam() ? 1U : 0U);
+  for (const auto& x : held)
+    EXPECT_EQ(x.what, replica_answer::kind::progress) << "the job holds its vnode";
   EXPECT_EQ(handle(0, {read}).at(0).what, replica_answer::kind::object);
   write.bucket = elsewhere.bucket;
   EXPECT_EQ(handle(0, {write}).at(0).what, replica_answer::kind::given);
