@@ -32,7 +32,7 @@ struct key_access {
   effect what = effect::reads;
   bool needs_all = false, needs_string = false, needs_size = false;
   std::vector<std::string_view> members{};                 ///< They point into the arguments, and are in their order.
-  std::optional<std::vector<std::string_view>> elements{}; ///< Those of PFADD, which needs only their registers.
+  std::optional<std::vector<std::string_view>> elements{}; ///< The elements that PFADD adds.
 
   bool writes() const { return what != effect::reads && what != effect::counts; }
   /// Adds the next command of a transaction. `what` then tells only whether the transaction may replace the key.

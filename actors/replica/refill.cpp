@@ -229,7 +229,7 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   if (!planted(bug::own_forgotten))
     CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, answer));
   commit_.write_now(answer);
-  reads_.answer_reads(answer);                // Of the place that goes.
+  reads_.answer_reads(answer);                // Pending reads refer to the place that is dropped below.
   for (const auto& r : copy.trimmed.ranges()) // Copied from the source's log before it was trimmed there.
     commit_.batch().trim_log(copy.node.id(), r);
   commit_.batch().save_clock(copy.node.id(), copy.node.clock());

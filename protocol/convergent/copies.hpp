@@ -17,7 +17,7 @@ dot_clock writes_known_to(const std::vector<std::string_view>& answers);
 /// The answer of a replica that has all `needed` writes. It can stand for a join of excerpts that is not sufficient.
 std::optional<std::string_view> leading_answer(const std::vector<std::string_view>& answers, const dot_clock& needed);
 /// Sets the time of each reset that one of the answers lacks to 0, as in an intent. A removal then repeats it.
-/// That includes a run which one replica still counts and another has dropped.
+/// Also adds a reset for each run that one replica still counts and another has dropped.
 /// @param joined the join of the answers, or the leading one.
 std::string with_pending_resets(std::string_view joined, const std::vector<std::string_view>& answers);
 

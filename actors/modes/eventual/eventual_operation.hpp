@@ -135,13 +135,13 @@ private:
     uint32_t rereads = 0;
     bool has_revived_run = false; // A read repair has joined answers from before a reset and after its collection.
     struct search {               // For one replica that can answer for the quorum.
-      protocol::dot_clock needed; // What the replicas of the first round had.
+      protocol::dot_clock needed; // The union of the clocks in the first round's answers.
       uint32_t rounds = 0;
       std::optional<node_id> repaired{};
-      std::set<node_id> sources{}; // Of its repairs that have not ended.
+      std::set<node_id> sources{}; // The source nodes of the repairs that are still running.
     };
     std::optional<search> leader;
-    uint32_t steps = 0;                  // Of a removal, as far as they are acknowledged.
+    uint32_t steps = 0;                  // The number of acknowledged steps of a removal.
     bool is_step = false;                // The intent is such a step.
     protocol::monotonic patient_until{}; // No deadline ends the request before this.
     // Only causal buckets use the rest.

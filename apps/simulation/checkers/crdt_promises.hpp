@@ -1,4 +1,4 @@
-// What users may expect of expiry in crdt buckets, checked on the keys of workloads/crdt_stories.hpp. The check knows
+// The expiry guarantees of crdt buckets, checked on the keys of workloads/crdt_stories.hpp. The check knows
 // only commands, their times, their replies, and which writes each had received. It reads no deltas or objects.
 //
 //   renewed content survives    what nobody removed stays until a deadline that nobody replaced in time

@@ -1,4 +1,4 @@
-// What a reader may make of a convergent key. Which items have expired is an input here, not a rule.
+// The visible content of a convergent key. Which items have expired is an input here, not a rule.
 #pragma once
 
 #include "apps/simulation/checkers/crdt_state.hpp"
