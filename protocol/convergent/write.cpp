@@ -62,13 +62,6 @@ std::optional<write_plan> plan_removal_step(const key_view& view, std::string_vi
   return write_plan{out.take(), {}, view.exists(), next->encode()};
 }
 
-bool has_increments(std::string_view intent) {
-  slot_content content;
-  for (slot_reader in{intent}; in.more() && !content.has_increment(); in.next())
-    in.decode(content);
-  return content.has_increment();
-}
-
 bool adds_content(std::string_view intent_or_delta) {
   for (slot_reader in{intent_or_delta}; in.more(); in.next())
     if (in.slot().name.kind != slot_kind::expiry && !in.slot().live.empty())

@@ -54,8 +54,6 @@ private:
   std::string wanted_;
 };
 
-/// True if delta_of() needs the stored object. Such an intent must not be given to a second owner.
-bool has_increments(std::string_view intent);
 /// True if an intent or a delta has a value, a member or an increment.
 bool adds_content(std::string_view intent_or_delta);
 

@@ -135,6 +135,22 @@ TEST(ExpiryPeriods, AFinalRunStaysUntilItsLateIncrementsHaveArrived) {
   }
 }
 
+TEST(ExpiryPeriods, ALateResetDoesNotBringBackADroppedRun) {
+  vnode_cluster c{false};
+  c.call("hset" + numbers(4000)); // Most writes of a long record are stored as merge operands.
+  for (int round = 0; round < 4; ++round) {
+    c.call("hincrby n 1");
+    c.call("hdel n", {1});
+    auto late = c.history.back();
+    c.call("hincrby n 1", {0, 2});
+    c.call("hdel n", {0});
+    c.deliver(late, {0});
+    c.repair(2, 0);
+    EXPECT_EQ(c.call("hexists n", {2}), "0");
+    c.heal();
+  }
+}
+
 TEST(ExpiryPeriods, AnObjectOfRelease04OpensUnchanged) {
   const std::string hex =
       "40000000001a010100000000000000040500000000000000c0843d0003b4883d00000504656767733000010000000000000002020201000c"
