@@ -59,6 +59,9 @@ struct replica_op {
   /// (protocol/modes/eventual/clock_witnesses.hpp). Since version 18.
   bool by_clock = false;
   bool takes_pieces = false; ///< run: no relay is in between, so a large answer may come in pieces. Since version 28.
+  /// apply: the quorum can do without this owner so far, so even a vnode that is being filled refuses a delta whose
+  /// causes it lacks. Since version 31.
+  bool only_in_order = false;
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;

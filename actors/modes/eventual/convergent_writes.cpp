@@ -58,9 +58,11 @@ result<bool> convergent_writes::apply(const replica_op& op, held_vnode& at, cons
     return false;
   if (!at.node.accepts(id, op.data))
     return undecodable();
-  // A vnode that is being filled shows nothing before it has caught up, so it takes deltas in any order.
+  // A vnode that is being filled cannot be repaired key by key. If the quorum needs it, it takes the delta, and gets
+  // the causes from the owners that it meets before it serves reads.
   auto needed = convergent::causes_of(op.data).needed_before(id);
-  if (at.whole() && !at.node.clock().covers(needed) && !protocol::planted(protocol::bug::delta_without_cause)) {
+  if ((at.whole() || op.only_in_order) && !at.node.clock().covers(needed) &&
+      !protocol::planted(protocol::bug::delta_without_cause)) {
     // A former owner cannot catch up. Its acknowledgement only has to show that it serves no more reads.
     if (op.fallback)
       return false;

@@ -240,9 +240,10 @@ void eventual_operation::on_reminder() {
   }
   if (protocol::planted(protocol::bug::increment_repeated) && put_ && !put_->has_dot())
     put_->refused(convergent_->dot_source, errc::incomplete, *this);
-  for (auto owner : std::exchange(convergent_->lagging, {}))
+  for (auto owner : convergent_->lagging)
     if (may_ask(owner) && context_.peers.reachable(owner))
       send_delta(owner);
+  convergent_->lagging.clear();
 }
 
 } // namespace crema

@@ -145,6 +145,7 @@ void eventual_operation::send_delta(node_id to) {
   op.what = replica_op::kind::apply;
   op.any_time = at_ == stage::writing_at_any_time || at_ == stage::writing_again_at_any_time;
   op.key = request.key;
+  op.only_in_order = convergent_ && convergent_->lagging.count(to) == 0;
   op.data = delta_;
   op.dot_replica = given_.replica;
   op.dot_counter = given_.counter;

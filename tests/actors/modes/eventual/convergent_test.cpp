@@ -36,7 +36,7 @@ struct owner {
 };
 
 struct ConvergentBucket : testing::TestWithParam<bool> {
-  void start(const char* mode, uint32_t r, uint32_t w) {
+  void start(const char* mode, uint32_t r, uint32_t w, uint32_t complete = 3) {
     for (uint32_t i = 0; i < 3; ++i) {
       auto env = std::const_pointer_cast<node_env>(causal_env());
       auto ring = std::make_shared<protocol::ring>(*env->first_ring);
@@ -53,7 +53,8 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
       env->self = node_id{i};
       env->own_time = [this] { return lease_instant{now}; };
       auto& x = owners.emplace_back(env, i + 1);
-      x.replica.bootstrap({here, elsewhere}, nobody);
+      if (i < complete)
+        x.replica.bootstrap({here, elsewhere}, nobody);
       for (uint32_t peer = 0; peer < 3; ++peer)
         x.table.on_node(node_id{peer}, true, "heard");
     }
@@ -115,7 +116,10 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
   }
   void catch_up(size_t to, size_t from) {
     auto request = page_request{}.about(1, here);
-    request.clock = clock(to).encode();
+    auto theirs = owners[to].replica.clock_of(here);
+    if (!theirs)
+      return; // The vnode is being filled.
+    request.clock = *theirs;
     auto page = owners[from].replica.pages().make_page(request, nobody, 0).value();
     bytes += page.bytes();
     EXPECT_TRUE(owners[to].replica.pages().apply_page(page, nobody));
@@ -304,6 +308,18 @@ TEST_P(ConvergentBucket, AppliesACausalDeltaOnlyAfterItsCause) {
   EXPECT_EQ(stored(2), "");
   handle(2, {withheld.at(0)});
   EXPECT_EQ(stored(2), stored(0));
+}
+
+TEST_P(ConvergentBucket, AFillingVnodeTakesADeltaBeforeItsCauseOnlyForTheQuorum) {
+  for (uint32_t w : {1, 2}) {
+    owners.clear();
+    start("causal", 1, w, 2);
+    deaf = {2};
+    run(0, {"SADD", "k", "question"});
+    deaf = {1};
+    EXPECT_EQ(run(0, {"SADD", "k", "answer"}), 1);
+    EXPECT_EQ(stored(2).empty(), w == 1);
+  }
 }
 
 TEST_P(ConvergentBucket, RepairsAnOwnerThatACausalQuorumNeeds) {
