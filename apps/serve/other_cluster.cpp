@@ -1,6 +1,7 @@
 #include "apps/serve/other_cluster.hpp"
 
 #include "apps/node/restart.hpp"
+#include "apps/serve/cluster_age.hpp"
 #include "apps/serve/join_places.hpp"
 #include "base/text.hpp"
 #include "protocol/data/object.hpp"
@@ -92,8 +93,8 @@ result<void> other_cluster::note(const protocol::ring& other) const {
   return {};
 }
 
-result<void> other_cluster::check_calls(const node_hooks::node_view& node) {
-  constexpr std::chrono::seconds pause{3};
+result<void> other_cluster::check_calls(const node_hooks::node_view& node, spdlog::logger& log) {
+  constexpr std::chrono::seconds pause{3}, call_counts_for{15};
   auto now = std::chrono::steady_clock::now();
   for (auto x = asked_until_.begin(); x != asked_until_.end();)
     x = x->second <= now ? asked_until_.erase(x) : std::next(x);
@@ -106,6 +107,15 @@ result<void> other_cluster::check_calls(const node_hooks::node_view& node) {
   auto own = *node.ring;
   own.origin = node.origin;
   for (const auto& reply : ask_places(options_, config_, places_of_callers(options_, calls))) {
+    if (reply.ring && supersedes(own, *reply.ring)) {
+      superseded_caller_ = reply.member;
+      if (std::exchange(superseded_until_, now + call_counts_for) <= now)
+        log.warn("{} belongs to an older cluster that counts on this node, and serves other data. If that is left from "
+                 "a trial, stop its nodes now and empty their --dir. To return to it, stop this node and give it an "
+                 "empty --dir",
+                 reply.member);
+      continue;
+    }
     if (!reply.ring || !protocol::must_yield(own, *reply.ring, name_in(*reply.ring, options_, config_.nodes.front()),
                                              reply.member, node.is_up))
       continue;
@@ -119,6 +129,12 @@ result<void> other_cluster::check_calls(const node_hooks::node_view& node) {
     return fail(why);
   }
   return {};
+}
+
+std::string other_cluster::difference() const {
+  if (std::chrono::steady_clock::now() >= superseded_until_)
+    return {};
+  return "its members (" + superseded_caller_ + " calls from an older cluster, which serves other data)";
 }
 
 void other_cluster::weigh_data(const storage::store& store, spdlog::logger& log) {

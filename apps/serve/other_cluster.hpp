@@ -22,7 +22,9 @@ public:
   /// the other cluster into its record.
   result<void> check_start(bool is_new);
   /// Calls back the callers. Fails if the node must stop serving.
-  result<void> check_calls(const node_hooks::node_view& node);
+  result<void> check_calls(const node_hooks::node_view& node, spdlog::logger& log);
+  /// The text for the status while nodes of a superseded cluster call; else empty.
+  std::string difference() const;
   /// After the node has stopped for that reason.
   void weigh_data(const storage::store& store, spdlog::logger& log);
 
@@ -40,6 +42,8 @@ private:
   const config::cluster_config& config_;
   serve_directory& directory_;
   std::map<peer_call, std::chrono::steady_clock::time_point> asked_until_; // Callers that were just called back.
+  std::string superseded_caller_;
+  std::chrono::steady_clock::time_point superseded_until_;
   bool is_found_ = false;
   bool holds_data_ = true;
 };

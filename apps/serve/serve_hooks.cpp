@@ -1,6 +1,7 @@
 #include "apps/serve/serve_hooks.hpp"
 
 #include "apps/node/restart.hpp"
+#include "apps/serve/cluster_age.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "base/text.hpp"
 #include "config/listen.hpp"
@@ -135,7 +136,7 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
   }
   if (!is_new_ && !options_.check_only && !options_.join.empty() && options_.local_nodes == 0 &&
       ring.members.size() > 1)
-    join_check_.begin(options_, config_, ring);
+    CREMA_CHECK(join_check_.begin(options_, config_, ring));
   started_ = std::chrono::steady_clock::now();
   CREMA_TRY(loads_data_, load_.plan(ring, is_new_, *log_));
   note_members(ring);
@@ -234,6 +235,8 @@ bool serve_hooks::prepare(const node_view& view, client_backend& node, const rec
     order.users = asked_changes_;
     if (!directory_.record.joins && !protocol::is_served(ring)) {
       order.users.push_back({protocol::setting::served, "", "on", true});
+      auto now_ms = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+      order.users.push_back({founded_at_setting, "", std::to_string(now_ms), true});
       if (load_.loaded_bytes() > 0)
         order.users.push_back({loaded_bytes_setting, "", std::to_string(load_.loaded_bytes()), true});
     }
@@ -274,8 +277,9 @@ void serve_hooks::compare_settings(const protocol::ring& ring) {
 
 std::string serve_hooks::differing_settings() const {
   std::vector<std::string> names;
-  if (auto join = join_check_.difference(); !join.empty())
-    names.push_back(std::move(join));
+  for (const auto& text : {join_check_.difference(), other_.difference()})
+    if (!text.empty())
+      names.push_back(text);
   if (serves_unprepared_)
     names.emplace_back("edits that wait for a majority");
   for (const auto& [name, warning] : differences_)
@@ -294,7 +298,7 @@ bool serve_hooks::waits_for_members(const protocol::ring& ring) const {
 
 result<void> serve_hooks::watch(const node_view& node) {
   const auto& ring = *node.ring;
-  CREMA_CHECK(other_.check_calls(node));
+  CREMA_CHECK(other_.check_calls(node, *log_));
   // Nodes that start at once miss each other in on_start(), so each asks again now that it answers. The result counts
   // at the next call, whose ring shows whether the answer came from a node that has joined meanwhile.
   if (std::exchange(has_found_another_, false) && ring.members.size() == 1)

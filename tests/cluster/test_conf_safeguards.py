@@ -41,6 +41,23 @@ def stopped_trio(case, *lines):
 
 
 class OldDirectories(ClusterCase):
+    def test_the_nodes_of_a_trial_neither_start_beside_newer_data_nor_stop_its_node(self):
+        first, second, third = stopped_trio(self, "dir .")
+        shutil.rmtree(first.cwd)
+        first.cwd.mkdir()
+        (first.cwd / "dump.rdb").write_bytes(b"REDIS0009\xfe\x00\x00\x03who\x04real\xff" + bytes(8))
+        restart(first, "dir .")
+        second.start().wait_exit()
+        self.assertIn("To join it, use an empty --dir", second.log_text())
+        first.terminate()
+        third.start()
+        second.start().wait_log(READY)
+        first.start().wait_log(READY)
+        for node, text in (first, "an older cluster"), (second, "another cluster"):
+            node.wait_log(text)
+            wait_until(lambda: text in str(node.status().get("settings")), PATIENCE, "the status warns")
+        self.assertEqual(first.ask("GET", "who"), b"real")
+
     def test_a_member_warns_while_its_join_address_holds_another_cluster(self):
         first, second, third = stopped_trio(self, "dir .")
         shutil.move(first.cwd, first.cwd.with_name("trial"))
