@@ -16,8 +16,8 @@ std::string failover_advice(std::chrono::milliseconds delay, const strong::lease
               std::to_string(times.failover.count()) + ": ";
   if (delay <= longest.round_trip_max())
     return text + "set peers.failover_ms to " + std::to_string(value) + " on all nodes";
-  return text + "strong buckets need a faster network, because even the highest value, " + std::to_string(value) +
-         ", allows only " + std::to_string(longest.round_trip_max().count()) + " ms";
+  return text + "strong buckets need a faster network or nodes that do not pause, because even the highest value, " +
+         std::to_string(value) + ", allows only " + std::to_string(longest.round_trip_max().count()) + " ms";
 }
 
 } // namespace

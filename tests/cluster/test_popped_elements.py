@@ -157,6 +157,18 @@ class PoppedElements(PopCase):
         cluster.start()
         self.assert_accounted_for(primary, jobs, received)
 
+    def test_a_stop_of_all_nodes_does_not_wait_for_pops_that_were_never_sent(self):
+        cluster = self.start()
+        wait_in_sync(cluster)
+        for node in cluster:
+            for _ in range(4):
+                self.enterContext(node.client()).socket.sendall(b"BRPOP none 0.01\r\n" * 500)
+            self.enterContext(node.client()).socket.sendall(b"BRPOP none 0\r\n")
+            wait_until(lambda: blocked(node) > 1, RECOVERS, "the workers wait")
+        self.stop_all(cluster)
+        for node in cluster:
+            self.assertNotIn("the stop waits for pops", node.log_text())
+
     def test_killed_and_departed_clients_take_nothing(self):
         node = self.start(1)["n1"]
         jobs = self.fill(node)

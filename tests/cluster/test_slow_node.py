@@ -64,6 +64,9 @@ class SlowLinks(ClusterCase):
         self.late[0] = 1.3
         self.wait(lambda: sound.sees("n1", "down") and self.serves(sound), "the node counts as down")
         self.wait(lambda: "to be quick again" in str(slow.ask("KV.READY", "app")), "the node is not ready for the strong bucket")
+        with slow.client() as client:  # The test would time out if each request waited for its deadline.
+            self.wait(lambda: all("too slow; nothing was done" in str(client.call("SET", key, "v")) for key in range(200)),
+                      "the node refuses its clients")
         self.late.clear()
         self.wait(lambda: not self.lagging(sound) and "slow" not in sound.status() and self.serves(slow), "the node is back")
 

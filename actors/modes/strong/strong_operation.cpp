@@ -130,6 +130,16 @@ bool strong_operation::has_silenced_primary(const protocol::strong::partition_ro
          (known.deposed.count(*long_at_) > 0 || !context_.peers[*long_at_].usable);
 }
 
+/// For a request that cannot be sent now. A waiting pop would hold up this node's stop, and a node that its peers have
+/// left out stays so for longer than any deadline.
+bool strong_operation::would_wait_in_vain() const {
+  if (may_have_run() || pushes_back(request))
+    return false;
+  const auto& env = *context_.env;
+  auto holds_up_stop = request.needs_outcome && env.shared->awaited.locked()->note(false, env.own_time()).stops;
+  return holds_up_stop || !env.shared->condition.get().slow.avoided_by.empty();
+}
+
 void strong_operation::ask_primary() {
   if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
     return on_deadline();
@@ -145,7 +155,7 @@ void strong_operation::ask_primary() {
   epoch_ = context_.peers.ring().epoch;
   set_nodes(known != nullptr ? std::vector<node_id>{known->primary} : std::vector<node_id>{});
   if (known == nullptr || !context_.peers.reachable(known->primary) || would_be_left_open(*known))
-    return try_again_later();
+    return would_wait_in_vain() ? give_up(cause_of_delay()) : try_again_later();
   waits_ = false;
   if (!inquires_) // A permit counts from the earliest question that the answer may belong to.
     asked_at_ = context_.env->own_time();

@@ -50,6 +50,7 @@ private:
   bool read_here();
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }
+  bool would_wait_in_vain() const;
   bool would_be_left_open(const protocol::strong::partition_roles& known) const;
   bool may_yet_be_refused() const;
   bool has_silenced_primary(const protocol::strong::partition_roles& known) const;
