@@ -89,6 +89,14 @@ class Eviction(CacheCase):
                 if policy == "volatile-ttl":
                     self.assertGreater(present(client, "late", 300), present(client, "soon", 300))
 
+    def test_overwriting_a_large_value_evicts_nothing(self):
+        client = self.connect(self.cluster(1, buckets=[cache()])["n1"])
+        self.fill(client, "small", 80)
+        for letter in "abc":
+            self.assertEqual(client.call("SET", "string", letter * (BUDGET // 4)), "OK")
+            self.assertIn(client.call("HSET", "hash", "field", letter * (BUDGET // 4)), (0, 1))
+        self.assertEqual(client.call("DBSIZE"), 82)
+
     def test_without_a_victim_commands_that_add_data_get_oom(self):
         node = self.cluster(1, buckets=[cache("noeviction"), cache("volatile-lru", transactions="slot")], partitions=16)["n1"]
         script = "#!lua{}\nreturn redis.call('SET', KEYS[1], 1)"

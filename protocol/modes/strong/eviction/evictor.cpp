@@ -101,8 +101,7 @@ room_verdict evictor::make_room_for(const request& x, wall_time wall) {
 room_verdict evictor::make_room_for(uint64_t incoming, wall_time wall, size_t pipelined) {
   if (incoming == 0 || !is_enforced())
     return room_verdict::run;
-  auto ahead = pipelined > 0 ? 0 : incoming - std::min(incoming, slack_of(budget()));
-  shrink_to(budget().bytes - std::min(ahead, budget().bytes / 2), wall, inline_work_for(incoming), false);
+  shrink_to(budget().bytes, wall, inline_work_for(incoming), false);
   if (holds_writes())
     return room_verdict::wait;
   if (pipelined > 0 && (!has_victims() || eligible_keys() < pipelined) && budget().refuses(size() + incoming))
@@ -118,10 +117,16 @@ uint64_t evictor::pipeline_bytes_max() const {
   return limit - std::min(limit, size()) + budget().bytes / 20;
 }
 
-/// As in Redis, the last command may stay above the budget.
-void evictor::on_pipeline(const request& x, wall_time wall) {
-  if (auto incoming = is_enforced() && !keys_.open.is_flushing() ? incoming_bytes(x) : 0; incoming > 0)
-    shrink_to(budget().bytes + incoming / x.commands.size(), wall, inline_work_for(incoming), false);
+/// As in Redis, the last command of a pipeline may stay above the budget. Any other request frees at most half of it.
+void evictor::after_write(const request& x, wall_time wall) {
+  auto allowed = budget().bytes + (x.together ? 0 : slack_of(budget()));
+  if (!is_enforced() || keys_.open.is_flushing() || size() <= allowed || is_put_back(x))
+    return;
+  if (auto incoming = incoming_bytes(x); incoming > 0) {
+    auto target =
+        x.together ? allowed + incoming / x.commands.size() : std::max(allowed, budget().bytes / 2 + incoming);
+    shrink_to(target, wall, inline_work_for(incoming), false);
+  }
 }
 
 void evictor::before_grants(wall_time wall) {

@@ -28,8 +28,8 @@ public:
   room_verdict make_room_for(const request& x, wall_time wall);
   /// The same for about this many bytes. @param pipelined the number of commands, if they are a pipeline.
   room_verdict make_room_for(uint64_t incoming, wall_time wall, size_t pipelined = 0);
-  /// A pipeline makes its room after it has run, because its own keys may be the best victims.
-  void on_pipeline(const request& x, wall_time wall);
+  /// A pipeline or a large write makes its room after it has run, because only then is its growth known.
+  void after_write(const request& x, wall_time wall);
   /// Evicts the victims that were locked, before their locks pass to the next waiters. A contended key is unlocked at
   /// no other time.
   void before_grants(wall_time wall);

@@ -87,8 +87,8 @@ std::variant<execution::outcome, wait_reason> primary::execute_here(const client
     return execution::outcome{}; // Its gateway then sends the commands one by one.
   auto done = execution{keys_, wall, budget, evictor_.pipeline_bytes_max()}.run(
       what, leader_.full_disks(now), room == room_verdict::refuse, was_blocked);
-  if (done.changed && what.together)
-    evictor_.on_pipeline(what, wall);
+  if (done.changed && !was_blocked)
+    evictor_.after_write(what, wall);
   if (waiter != nullptr && done.blocked) {
     now += budget.duration();
     done.told = keys_.waits.enter(*waiter, what.commands.back(), *done.blocked, x.from.node, now).to_reply();
