@@ -256,6 +256,7 @@ void sync_sessions::store_part(const session_ptr& s, const fill_page& page) {
   if (!s->copy.expects(page))
     return finish(s, "an answer to another question");
   bytes_refilled_ += page.bytes();
+  has_repaired_ = has_repaired_ || (!page.keys.empty() && !ctx_.ring->job);
   for (const auto& k : page.keys)
     s->boost.on_object(k.key.size() + k.object.size(),
                        page.stage == fill_stage::rest || protocol::newest_time(k.object) > s->began);
@@ -356,8 +357,12 @@ void sync_sessions::tell_refills() {
   if (ended || !refilling_.empty() || !refills_due_.empty())
     return;
   for (const auto& [from, count] : std::exchange(refilled_from_, {}))
-    ctx_.env->record(
-        {protocol::event_kind::repair, fmt::format("{} vnodes were refilled from {}", count, ctx_.env->name_of(from))});
+    if (has_repaired_)
+      ctx_.env->record({protocol::event_kind::repair,
+                        fmt::format("{} vnodes were refilled from {}", count, ctx_.env->name_of(from))});
+    else
+      ctx_.env->log->info("{} vnodes were copied from {}", count, ctx_.env->name_of(from));
+  has_repaired_ = false;
 }
 
 void sync_sessions::start_sessions() {

@@ -97,6 +97,7 @@ private:
   std::set<vnode_id> refilling_;
   std::set<vnode_id> resting_;              // These had a session in this round.
   std::map<node_id, size_t> refilled_from_; // Refills that the log does not mention yet.
+  bool has_repaired_ = false;               // They have brought keys, and not for a change of the topology.
   uint64_t refills_seen_ = 0;               // refills_done_ at the last tick.
   uint64_t catch_ups_ = 0, refills_ = 0, refills_done_ = 0, sessions_failed_ = 0;
   uint64_t bytes_caught_up_ = 0, bytes_handed_over_ = 0, bytes_refilled_ = 0;

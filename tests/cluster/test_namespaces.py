@@ -63,7 +63,7 @@ class Hosts(ClusterCase):
         self.assertIn(" vnodes are not complete yet; ", log)
 
         def refilled():
-            return [int(count) for count in re.findall(r"(\d+) vnodes were refilled from n", node.log_text()[at:])]
+            return [int(count) for count in re.findall(r"(\d+) vnodes were (?:refilled|copied) from n", node.log_text()[at:])]
 
         wait_until(lambda: sum(refilled()) == seen[0], LEVEL, "the log tells where all of them came from")
         level(cluster, writes, started, 4 * LEVEL)

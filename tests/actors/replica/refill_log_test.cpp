@@ -19,13 +19,14 @@ TEST(RefillLog, HasOneLineForEachPeerThatFilledANewNode) {
   c.join(directory);
   c.run_for(std::chrono::seconds{30});
   std::set<std::string> peers;
-  const std::string told = " vnodes were refilled from ";
+  const std::string told = " vnodes were copied from ";
   std::istringstream log{c.log.str()};
   for (std::string line; std::getline(log, line);)
     if (auto at = line.find(told); at != std::string::npos && line.find("[n5]") < at) {
       EXPECT_TRUE(peers.insert(line.substr(at + told.size(), 2)).second) << line;
     }
   EXPECT_FALSE(peers.empty());
+  EXPECT_EQ(c.log.str().find("were refilled"), std::string::npos) << "nothing was lost, so nothing is a repair";
 }
 
 } // namespace crema::test::refill_log_test
