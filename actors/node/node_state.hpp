@@ -60,7 +60,8 @@ struct node_state {
   std::map<node_id, size_t> places_tried;
 
   protocol::fault_watch watch;
-  lease_instant next_probe{}, lanes_asked{};
+  lease_instant next_probe{}, lanes_asked{}, next_memory_warning{};
+  std::string out_of_memory;        // Names the budgets that refuse writes; empty: none does.
   std::set<std::string> unanswered; // Names of coordinators and replicas that have not answered since then.
   protocol::node_facts facts;
   protocol::node_condition condition; // Follows from the facts.

@@ -338,6 +338,8 @@ void on_status(node_self self, const status_query& query) {
   all->sums["unfit"] = st.condition.fault.why.empty() ? 0 : 1;
   if (!st.condition.fault.why.empty())
     all->status["unfit"] = st.condition.fault.why;
+  if (!st.out_of_memory.empty())
+    all->status["out_of_memory"] = st.out_of_memory;
   if (auto strong = strong_json(st, all->sums); !strong.empty())
     all->status["strong"] = std::move(strong);
   if (auto cause = protocol::cause_of_outage(*st.ring, st.facts); !cause.empty())

@@ -1,5 +1,7 @@
 // The node actor takes the vital signs of the disk, the lanes and the ring. It waits for none of them.
 #include "actors/node/node_state.hpp"
+#include "base/text.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 
 #include <algorithm>
 
@@ -67,6 +69,24 @@ void log_fault(spdlog::logger& log, const protocol::own_fault& before, const pro
     log.warn("clients are disconnected, and other nodes take over until this one is fit again");
 }
 
+/// A budget at its limit can fill up many times a second, so the log repeats the warning only once a minute.
+void check_budgets(node_state& st, lease_instant now) {
+  std::set<std::string> full;
+  for (const auto& b : st.ring->buckets)
+    if (st.env->shared->budgets.is_full(b.id))
+      full.insert(protocol::budget_of(b, st.ring->settings).is_shared ? "the dbs" : "bucket " + b.name);
+  st.out_of_memory.clear();
+  if (full.empty())
+    return;
+  st.out_of_memory =
+      "writes to " + joined(std::vector<std::string>{full.begin(), full.end()}) +
+      " get OOM: maxmemory is reached, and nothing can be evicted. Delete keys, or change maxmemory or its policy";
+  if (now >= st.next_memory_warning) {
+    st.next_memory_warning = now + std::chrono::minutes{1};
+    st.env->log->warn("{}", st.out_of_memory);
+  }
+}
+
 } // namespace
 
 void check_vitals(node_self self) {
@@ -80,6 +100,8 @@ void check_vitals(node_self self) {
   if (!board.probe_began)
     probe_disk(st, now);
   ask_lanes(self, now);
+  if (fault.why.empty()) // The log may be on a disk that hangs.
+    check_budgets(st, now);
   if (fault == board.fault && board.directories == st.facts.directories &&
       st.env->shared->disks.exhausted_members() == st.facts.exhausted && board.slow.avoided_by == st.facts.avoided_by &&
       board.slow.links.empty() != st.facts.has_slow_links)

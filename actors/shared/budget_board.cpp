@@ -102,6 +102,12 @@ bool budget_board::holds_writes(bucket_id bucket) const {
   return pool && pools_[*pool].holds_writes();
 }
 
+bool budget_board::is_full(bucket_id bucket) const {
+  std::lock_guard lock{mutex_};
+  auto pool = pool_of(bucket);
+  return pool && pools_[*pool].is_full();
+}
+
 // On the wire, for each budget: be16 its first bucket, u8 policy, u8 1 if it is to be ranked, the offer.
 std::string budget_board::offers_for_peers() const {
   std::lock_guard lock{mutex_};

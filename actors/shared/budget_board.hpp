@@ -32,6 +32,8 @@ public:
   std::vector<vnode_id> urgent_partitions() const;
   /// See budget_pool::holds_writes.
   bool holds_writes(bucket_id bucket) const;
+  /// See budget_pool::is_full.
+  bool is_full(bucket_id bucket) const;
 
   /// For heartbeats: the partitions that have a budget, this primary, and no replica in sync on some member.
   std::string sizes_for_peers() const;

@@ -63,6 +63,8 @@ public:
   /// True if writes should wait for the cold partitions. They go on while a lowered budget is being reached.
   bool holds_writes() const { return is_urgent() && used_ > std::max(bytes_, lowest_used_) + bytes_ / 32; }
   uint64_t used_bytes() const { return used_; }
+  /// True if the data that cannot be evicted exceeds the budget, so that writes get OOM.
+  bool is_full() const { return has_budget() && unevictable_ > bytes_; }
   bool has_budget() const { return bytes_ != 0; }
   eviction_policy policy() const { return policy_; }
 

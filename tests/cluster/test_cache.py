@@ -97,6 +97,16 @@ class Eviction(CacheCase):
             self.assertIn(client.call("HSET", "hash", "field", letter * (BUDGET // 4)), (0, 1))
         self.assertEqual(client.call("DBSIZE"), 82)
 
+    def test_the_log_and_the_status_name_a_budget_that_refuses_writes(self):
+        node = self.cluster(1, buckets=[cache("noeviction"), cache("volatile-lru")])["n1"]
+        for db, name in enumerate(["noeviction", "volatile-lru"]):
+            client = self.connect(node, db)
+            self.fill_until_refused(client)
+            wait_until(lambda: f"bucket {name} get OOM" in node.ctl("status").stdout, SOON, "the status names the bucket")
+            self.assertEqual(client.call("FLUSHDB"), "OK")
+            wait_until(lambda: "out_of_memory" not in node.status(), SOON, "the warning ends")
+        self.assertIn("bucket noeviction get OOM", node.log_text())
+
     def test_without_a_victim_commands_that_add_data_get_oom(self):
         node = self.cluster(1, buckets=[cache("noeviction"), cache("volatile-lru", transactions="slot")], partitions=16)["n1"]
         script = "#!lua{}\nreturn redis.call('SET', KEYS[1], 1)"
