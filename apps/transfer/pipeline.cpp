@@ -44,6 +44,7 @@ pipeline::pipeline(const std::vector<address>& given, milliseconds patience, uin
     : nodes_(given), by_default_(given.empty()), patience_(patience), rate_(rate) {}
 
 bool pipeline::connect() {
+  more_.reset();
   node_search search{nodes_, answer_timeout};
   node_ = search.next({"SELECT", bucket_});
   if (!node_) {
@@ -125,6 +126,7 @@ bool pipeline::select(const std::string& bucket) {
   if (!node_ || !finish())
     return false;
   bucket_ = bucket;
+  more_.reset();
   last_success_ = clock::now(); // There was nothing to do until now.
   auto reply = node_->call({"SELECT", bucket});
   if (!reply)
@@ -133,9 +135,47 @@ bool pipeline::select(const std::string& bucket) {
   return !reply->is_error();
 }
 
+/// A node that refuses a connection is served with fewer.
+void pipeline::open_more_connections() {
+  constexpr size_t more_max = 31;
+  for (auto& all = more_.emplace(); all.size() < more_max;) {
+    auto next = std::make_unique<resp_client>(answer_timeout);
+    auto selected = next->connect(node_->where()) ? next->call({"SELECT", bucket_}) : std::nullopt;
+    if (!selected || selected->is_error())
+      return;
+    all.push_back(std::move(next));
+  }
+}
+
+/// @returns null unless the request replaces a key of a crdt bucket, where a transaction has only one key.
+const std::string* pipeline::key_to_spread(const request& x) const {
+  const auto& all = x.commands;
+  auto replaces = all.size() == 1 ? all[0][0] == "SET" : all.size() > 2 && all[0][0] == "MULTI" && all[1][0] == "DEL";
+  const auto* bucket = replaces ? find_bucket(bucket_) : nullptr;
+  return bucket != nullptr && bucket->convergent ? &all[all.size() == 1 ? 0 : 1][1] : nullptr;
+}
+
+resp_client& pipeline::connection_for(const request& x) {
+  const auto* key = key_to_spread(x);
+  if (key == nullptr)
+    return *node_;
+  if (!more_)
+    open_more_connections();
+  auto at = std::hash<std::string>{}(*key) % (more_->size() + 1);
+  return at < more_->size() ? *(*more_)[at] : *node_;
+}
+
+void pipeline::flush() {
+  node_->flush();
+  if (more_)
+    for (auto& x : *more_)
+      x->flush();
+}
+
 void pipeline::send_to_node(const request& x) {
+  auto& to = connection_for(x);
   for (const auto& command : x.commands)
-    node_->queue(command); // If it fails, there will be no answer.
+    to.queue(command); // If it fails, there will be no answer.
 }
 
 bool pipeline::pace(size_t keys) {
@@ -152,6 +192,8 @@ bool pipeline::pace(size_t keys) {
 
 bool pipeline::send(request&& x) {
   if (!node_ || !pace(1))
+    return false;
+  if (!waiting_.empty() && (key_to_spread(x) == nullptr) != (key_to_spread(waiting_.back()) == nullptr) && !finish())
     return false;
   if (waiting_.empty())
     last_success_ = clock::now(); // There was nothing to do until now.
@@ -191,22 +233,26 @@ std::optional<std::vector<resp_reply>> pipeline::ask_all(std::vector<std::vector
 bool pipeline::take_answer() {
   if (!node_) // It has given up before.
     return false;
+  if (more_)
+    flush();
+  auto& from = connection_for(waiting_.front());
   auto left = waiting_.front().commands.size();
   std::vector<resp_reply> replies;
   std::string refusal;
   for (; left > 0; --left) {
-    auto reply = node_->receive();
+    auto reply = from.receive();
     if (!reply)
-      return try_again(node_->error());
+      return try_again(from.error());
     if (reply->is_error() && passes(reply->text))
       refusal = reply->text;
     replies.push_back(std::move(*reply));
   }
   if (!refusal.empty()) {
     // All will be sent again. What the node is still busy with must not happen after that.
+    auto answers = true;
     for (auto x = waiting_.begin() + 1; x != waiting_.end(); ++x)
-      for (size_t i = 0; i < x->commands.size() && node_->receive(); ++i) {
-      }
+      for (size_t i = 0; i < x->commands.size() && answers; ++i)
+        answers = connection_for(*x).receive().has_value();
     return try_again(refusal);
   }
   last_success_ = clock::now();

@@ -1,6 +1,9 @@
 // Many requests to the cluster, one after the other in a pipeline, that survive the loss of the node that is asked:
 // what has no answer yet is asked again, in the same order, at the next node. So requests must be harmless when
 // repeated.
+//
+// In a crdt bucket a connection runs one transaction or causal write at a time. So requests that replace a key are
+// spread over several connections to the node, by key. Any other request keeps its order with all of them.
 #pragma once
 
 #include "apps/client/any_node.hpp"
@@ -62,7 +65,7 @@ public:
   bool send(request&& x);
   bool finish();
   /// Lets the node begin with all requests before an answer is waited for. finish() notices a failure.
-  void flush() { node_->flush(); }
+  void flush();
   /// One command, by itself.
   std::optional<resp_reply> ask(const std::vector<std::string>& words);
   /// One request, by itself. @returns no replies if it is not repeatable and may or may not have run.
@@ -81,6 +84,9 @@ private:
   using clock = std::chrono::steady_clock;
 
   bool connect();
+  void open_more_connections();
+  const std::string* key_to_spread(const request& x) const;
+  resp_client& connection_for(const request& x);
   bool take_answer();
   bool try_again(const std::string& cause);
   void send_to_node(const request& x);
@@ -95,6 +101,7 @@ private:
   clock::time_point last_success_ = clock::now();
   std::chrono::milliseconds pause_{0};
   std::unique_ptr<resp_client> node_;
+  std::optional<std::vector<std::unique_ptr<resp_client>>> more_; ///< Opened for the first request that is spread.
   std::vector<bucket_facts> buckets_;
   uint32_t partitions_ = 0;
   std::string bucket_ = "0";

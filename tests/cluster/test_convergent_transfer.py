@@ -55,6 +55,21 @@ class LargeKeys(ConvergentCase):
         self.tool(node, "restore", backups, "--bucket", "db0", "--into", 7)
         self.assert_holds(node, 7, content(node))
 
+    def test_small_keys_use_several_connections_and_keep_their_order(self):
+        node, dump, keys = self.node(), self.directory() / "dump", [f"k{n}" for n in range(200)]
+        forms = [{"type": "set", "commands": [["sadd", "old"]]}, {"value": "old"}, {"type": "hash", "commands": [["hset", "a", "1"]]}]
+        dump.write_text("".join(json.dumps({"key": key, **form}) + "\n" for key in keys for form in forms))
+
+        def connections():
+            return int(node.ask("INFO", "stats").split(b"total_connections_received:")[1].split()[0])
+
+        for db in (0, 1):
+            before = connections()
+            self.tool(node, "load", dump, "--bucket", f"db{db}")
+            self.assertGreater(connections(), before + 10)
+            with node.client(db=db) as client:
+                self.assertEqual(client.pipeline([("HGETALL", key) for key in keys]), [[b"a", b"1"]] * len(keys))
+
     def test_only_an_administrator_exceeds_the_limit(self):
         node, directory = self.node(FAT), self.directory()
         self.tool(node, "dump", "--output", directory / "within")
