@@ -60,14 +60,31 @@ result<void> convergent_keys::with_rows(held_vnode& at, const answer_fn& answer,
   }
 }
 
-void convergent_keys::queue(size_t source, uint64_t request, key_turns::job x, const answer_fn& answer) {
+void convergent_keys::queue(const long_request& x, std::function<bool(const answer_fn&)> serve,
+                            const answer_fn& answer) {
+  auto refuse = [this, x](const answer_fn& to) {
+    replica_answer a;
+    a.request = x.id;
+    a.status = errc::busy;
+    a.data = env_->name + " is busy with large keys";
+    to(x.source, std::move(a));
+  };
+  if (turns_.is_full(x.vnode.bucket))
+    return refuse(answer);
   if (uses_periods() && commit_.may_wait()) { // A coordinator of release 0.4 does not expect this answer.
     replica_answer a;
-    a.request = request;
+    a.request = x.id;
     a.what = replica_answer::kind::progress;
-    answer(source, std::move(a));
+    answer(x.source, std::move(a));
   }
-  turns_.add(std::move(x), answer);
+  constexpr std::chrono::seconds write_wait_max{
+      5}; // Far less than the time after which a missing write counts as lost.
+  auto until = env_->own_time() + (x.is_write ? write_wait_max : env_->config.read_timeout / 2);
+  auto work = [this, refuse, until, run = std::move(serve)](const answer_fn& later) {
+    if (env_->own_time() > until || !run(later))
+      refuse(later);
+  };
+  turns_.add({x.vnode, std::move(work), {}, x.bytes, x.is_write}, answer);
 }
 
 result<std::string> convergent_keys::record_of(const held_vnode& at, std::string_view key) {

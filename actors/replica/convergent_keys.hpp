@@ -17,8 +17,17 @@ public:
   bool uses_periods() const { return vnodes_.ring().uses_periods(); }
   key_turns& turns() { return turns_; }
   const key_turns& turns() const { return turns_; }
-  /// Adds the job of a request, and tells its coordinator to wait longer.
-  void queue(size_t source, uint64_t request, key_turns::job x, const answer_fn& answer);
+
+  struct long_request {
+    size_t source = 0;
+    uint64_t id = 0;
+    vnode_id vnode{};
+    size_t bytes = 0;
+    bool is_write = false;
+  };
+  /// Makes a job of a request, and tells its coordinator to wait longer. Refuses the request if the queue is full, if
+  /// its turn comes too late, or if `serve` returns false because the vnode is gone.
+  void queue(const long_request& x, std::function<bool(const answer_fn&)> serve, const answer_fn& answer);
 
   /// The key's record, with the writes in the batch. Empty: there is none.
   result<std::string> record_of(const held_vnode& at, std::string_view key);

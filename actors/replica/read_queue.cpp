@@ -106,22 +106,12 @@ void read_queue::answer_large(read r, const answer_fn& answer) {
   auto is_answered = false;
   if (!commit_.waiting() && key_turns::try_quickly([&] { is_answered = read_large(r, false, answer); }) && is_answered)
     return;
-  replica_answer refusal;
-  refusal.request = r.request;
-  refusal.status = errc::busy;
-  refusal.data = env_->name + " is busy with large keys; nothing was done";
-  if (convergent_.turns().is_full())
-    return answer(r.source, std::move(refusal));
-  key_turns::job later{r.at->id, {}, {}, r.key.size() + r.selection.size()};
-  auto source = r.source;
-  later.work = [this, refusal, id = later.vnode, queued = std::move(r),
-                until = env_->own_time() + env_->config.read_timeout / 2](const answer_fn& to) mutable {
+  convergent_keys::long_request request{r.source, r.request, r.at->id, r.key.size() + r.selection.size()};
+  auto serve = [this, id = request.vnode, queued = std::move(r)](const answer_fn& later) mutable {
     queued.at = vnodes_.get(id);
-    if (queued.at == nullptr || env_->own_time() > until)
-      return to(queued.source, std::move(refusal));
-    read_large(queued, true, to);
+    return queued.at != nullptr && read_large(queued, true, later);
   };
-  convergent_.queue(source, refusal.request, std::move(later), answer);
+  convergent_.queue(request, std::move(serve), answer);
 }
 
 bool read_queue::read_large(const read& r, bool may_write, const answer_fn& answer) {

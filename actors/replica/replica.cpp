@@ -11,15 +11,14 @@ namespace {
 /// Runs work that may change any vnode, or that reports on all of them, while no job of key_turns is paused.
 /// @pre The store is writable.
 void between_key_turns(replica_self self, std::function<void()> work) {
-  auto& turns = self->state.work->convergent().turns();
-  turns.empty() ? work() : turns.add({{}, {}, std::move(work)}, answers(self));
+  self->state.work->convergent().turns().run_between(std::move(work));
 }
 
 /// Runs a write that another actor of this node has requested.
 template <class Message, class Work>
 void run_own_write(replica_self self, Message& x, Work work) {
-  self->state.jobs.run<needs::writable_store>([self, x = std::move(x), work] {
-    between_key_turns(self, [self, x, work] { work(*self->state.work, x); });
+  self->state.jobs.run<needs::writable_store>([self, x = std::move(x), work]() mutable {
+    between_key_turns(self, [self, message = std::move(x), work] { work(*self->state.work, message); });
     want_flush(self);
   });
 }

@@ -103,23 +103,16 @@ void shard::write_convergent(size_t source, replica_op& op, held_vnode& at, cons
   auto& turns = convergent_.turns();
   if (!turns.holds(at.id) && key_turns::try_quickly([&] { rules_of(op.bucket)->handle(source, op, &at, answer); }))
     return;
-  auto refuse = [this, source](const replica_op& x, const answer_fn& to) {
-    shard_context{parts_}.refuse(source, x, errc::busy, env_->name + " is busy with large keys", to);
-  };
-  if (turns.is_full())
-    return refuse(op, answer);
-  constexpr std::chrono::seconds wait_max{5}; // Far less than the time after which a missing write counts as lost.
-  auto bytes = op.key.size() + op.data.size();
-  auto request = op.request;
-  auto write = [this, source, refuse, queued = std::move(op),
-                until = env_->own_time() + wait_max](const answer_fn& later) mutable {
+  convergent_keys::long_request request{source, op.request, at.id, op.key.size() + op.data.size(), true};
+  auto write = [this, source, queued = std::move(op)](const answer_fn& later) mutable {
     auto found = vnodes_.find(queued);
-    if (!found || env_->own_time() > until)
-      return refuse(queued, later);
+    if (!found)
+      return false;
     rules_of(queued.bucket)->handle(source, queued, *found, later);
     commit_.write_if_large(later);
+    return true;
   };
-  convergent_.queue(source, request, {at.id, std::move(write), {}, bytes, true}, answer);
+  convergent_.queue(request, std::move(write), answer);
 }
 
 bool shard::is_convergent(bucket_id id) const {
