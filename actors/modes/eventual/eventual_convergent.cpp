@@ -233,6 +233,8 @@ void eventual_operation::on_owner_behind(node_id owner) {
 void eventual_operation::on_reminder() {
   if (!convergent_)
     return;
+  if (convergent_->awaits_removal)
+    return await_removal();
   if (convergent_->queued) {
     if (auto taken = await_plan(); !taken)
       context_.reply_failure(*this, std::move(taken.error()));

@@ -48,6 +48,8 @@ void eventual_operation::before_convergent_repair() {
 
 result<void> eventual_operation::on_convergent_read(const std::string& object) {
   auto& x = *convergent_;
+  if (yields_to_removal(object))
+    return {};
   auto now_ms = context_.env->wall_ms();
   auto answers = get_->objects();
   std::optional<std::string> leading;

@@ -123,8 +123,10 @@ void eventual_operation::on_lost(node_id node) {
 void eventual_operation::read_again() {
   if (waits_for_leader())
     convergent_->leader.reset();
-  if (convergent_)
+  if (convergent_) {
     convergent_->queued.reset();
+    convergent_->awaits_removal = false;
+  }
   reset_nodes();
   ++rebased_;
   start_read();

@@ -141,9 +141,11 @@ private:
       std::set<node_id> sources{}; // The source nodes of the repairs that are still running.
     };
     std::optional<search> leader;
-    uint32_t steps = 0;                  // The number of acknowledged steps of a removal.
-    bool is_step = false;                // The intent is such a step.
-    protocol::monotonic patient_until{}; // No deadline ends the request before this.
+    uint32_t steps = 0;                                 // The number of acknowledged steps of a removal.
+    bool is_step = false;                               // The intent is such a step.
+    protocol::monotonic patient_until{};                // No deadline ends the request before this.
+    std::shared_ptr<const eventual_operation*> removal; // This request's entry in counts::removals.
+    bool awaits_removal = false;
     // Only causal buckets use the rest.
     protocol::dot_clock causes;    // The dot source must have these writes.
     std::optional<node_id> behind; // The last dot source that lacked one.
@@ -168,6 +170,11 @@ private:
   void send_intent(node_id to, bool any_time);
   void on_dot_source_behind(node_id source);
   void on_owner_behind(node_id owner);
+
+  // eventual_removal.cpp
+  bool yields_to_removal(std::string_view read);
+  bool has_rival_removal() const;
+  void await_removal();
 
   // eventual_failure.cpp: the error texts for a missed quorum.
   std::vector<node_id> could_have_been_asked(const protocol::shortfall& missing);

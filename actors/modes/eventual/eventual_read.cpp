@@ -43,7 +43,7 @@ void eventual_operation::start_read() {
 /// that is repeated at once does not spin.
 bool eventual_operation::may_wait_for_disk() const {
   return !writing() && (context_.now < began + disk_wait_timeouts * context_.env->config.read_timeout ||
-                        (has_removed_part() && context_.now < convergent_->patient_until));
+                        (convergent_ && context_.now < convergent_->patient_until));
 }
 
 void eventual_operation::hedge(bool soon) {

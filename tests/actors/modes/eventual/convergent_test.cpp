@@ -372,6 +372,25 @@ TEST_P(ConvergentBucket, ALargeWriteLetsOthersPassOrTimesOutUnwritten) {
   EXPECT_EQ(protocol::strong::decode_reply(reply_of(0).values.at(0).value).value().number, 16'000);
 }
 
+TEST_P(ConvergentBucket, ResetsManyCountersOnceForConcurrentRemovals) {
+  start("eventual", 2, 2);
+  for (int i = 0; i < 50; ++i)
+    run(0, {"HINCRBY", "k", std::string(400, 'f') + std::to_string(i), "1"});
+  client_request removal;
+  removal.what = client_request::kind::remove;
+  for (int i = 0; i < 4; ++i)
+    submit(0, removal);
+  for (int round = 0; round < 5; ++round)
+    deliver();
+  ASSERT_EQ(owners[0].port.replies.size(), 4U);
+  auto removed = 0;
+  for (const auto& x : owners[0].port.replies) {
+    EXPECT_EQ(x.status, errc::ok) << x.error;
+    removed += x.existed ? 1 : 0;
+  }
+  EXPECT_EQ(removed, 1);
+}
+
 TEST_P(ConvergentBucket, ServesAnotherBucketWhileAJobIsPaused) {
   start("eventual", 2, 2);
   add_members(0, 200);
