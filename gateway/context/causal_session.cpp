@@ -45,7 +45,11 @@ void causal_session::prepare(client_request& request, place at, uint32_t partiti
     return;
   x.wanted = past.of_key(x.where, request.key);
   x.request = request;
-  reads_.insert(first_from(at), std::move(x)); // A command on many keys goes on asking while later ones run.
+  auto next = first_from(at); // A command on many keys goes on asking while later ones run.
+  if (next != reads_.end() && next->at.sequence == at.sequence && next->at.part == at.part)
+    *next = std::move(x); // The command reads more of the key.
+  else
+    reads_.insert(next, std::move(x));
 }
 
 causal_session::read_again causal_session::again(read& x) {

@@ -3,6 +3,7 @@
 #include "base/work_limit.hpp"
 #include "commands/collections/plain_collection.hpp"
 #include "commands/convergence.hpp"
+#include "gateway/dispatch/member_filter.hpp"
 #include "gateway/dispatch/reply_writer.hpp"
 #include "gateway/dispatch/requester.hpp"
 
@@ -138,7 +139,10 @@ class multi_key_command {
 public:
   /// @param keys their positions in the arguments.
   multi_key_command(const call& c, client_request each, std::vector<uint32_t> keys)
-      : args_(c), keys_(std::move(keys)), each_(std::move(each)), written_(reads() ? 0 : keys_.size()) {
+      : args_(c), keys_(std::move(keys)), each_(std::move(each)), written_(reads() ? 0 : keys_.size()),
+        filter_(member_filter::of(c, keys_)) {
+    if (filter_)
+      each_.value = member_filter::first_selection();
     values_.reserve(reads() ? args_.size() : 0);
   }
 
@@ -166,6 +170,8 @@ public:
       take_reply(done);
     if (outstanding_ == 0 && reads() && done.client.session.has_reads())
       review_session(done);
+    if (outstanding_ == 0 && filter_ && failure_.status == errc::ok)
+      read_missing_members(done);
     if (outstanding_ > 0)
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
@@ -194,6 +200,17 @@ private:
     if (!reads())
       std::reverse(parts.begin(), parts.end());
     return parts;
+  }
+
+  void read_missing_members(completion& done) {
+    for (auto& x : filter_->next_round(values_)) {
+      auto request = each_;
+      request.key = args_[keys_[x.part]];
+      request.value = std::move(x.selection);
+      is_consistent_ = false;
+      ++outstanding_;
+      done.requests.send({done.sequence, x.part}, std::move(request), false);
+    }
   }
 
   /// As run_on_values(). With very many arguments, even unpacking them is left to the other thread.
@@ -298,6 +315,7 @@ private:
   std::vector<uint32_t> keys_;
   client_request each_;
   key_set written_;
+  std::unique_ptr<member_filter> filter_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
   size_t taken_ = 0, repeated_ = 0, answered_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
   bool is_consistent_ = false;

@@ -70,6 +70,21 @@ class ConvergentCommands(CollectionCase):
             with resp.Client(port, db=db) as redis, cluster["n1"].client(db=db) as crema:
                 self.assertEqual(replies_of(crema, commands, False), replies_of(redis, commands, False))
 
+    def test_intersections_and_differences_of_small_and_large_keys(self):
+        cluster, (_, port) = wait_for_periods(self.cluster(buckets=BUCKETS, partitions=8)), self.redis_server()
+        commands, rng = [("set", "text", 1), ("sadd", "odd", "", "?", 0, 1)], random.Random(1)
+        for size, step in ((5, 30), (300, 5), (1500, 3), (2000, 2)):
+            members = range(0, size * step, step)
+            commands += [("sadd", f"s{size}", *members), ("zadd", f"z{size}", *(x for n in members for x in (rng.random(), n)))]
+        names = ["none", *(x[1] for x in commands)]
+        for count in (2, 3) * 15:
+            keys, sets = rng.sample(names, count), rng.sample([x for x in names if x[0] != "z"], count)
+            commands += [("sinter", *sets), ("sdiff", *sets), *((name, count, *keys) for name in ("sintercard", "zdiff", "zinter"))]
+        for db in (0, 1):
+            with resp.Client(port, db=db) as redis, cluster["n1"].client(db=db, timeout=60) as crema:
+                for command, *replies in zip(commands, *(replies_of(x, commands, False) for x in (crema, redis)), strict=True):
+                    self.assertTrue(replies[0] == replies[1], (db, command))
+
     def test_cursors_payloads_and_refusals(self):
         with self.cluster(buckets=BUCKETS, partitions=8)["n1"].client() as client:
             members = {b"m%d" % i for i in range(300)}
