@@ -59,14 +59,17 @@ class Uses(ConvergentCase):
         n1, n2, n3 = wait_for_periods(cluster)
         self.write(n1, BOARD)
         self.expect(cluster, {"ZCARD board": PLAYERS})
+        self.write(n1, ("PFADD", "visitors", *"abc"))
         soon, late = in_ms(5000 * SLOWNESS), in_ms(HOUR_MS)
         self.write(n1, *put_in_cart("milk", soon), *log_in("ann", late), *log_in("bob", soon))
         self.expect(cluster, {"HLEN cart": 1, "MGET ann bob": [b"1", b"1"]})
         network.cut(2)
         self.write(n1, *put_in_cart("tea", late), ("DEL", "ann"), ("ZINCRBY", "board", 2000, "p1"), ("ZREM", "board", "p2999"))
+        self.write(n1, ("SET", "copied", n1.ask("GET", "visitors")), ("RESTORE", "restored", 0, n1.ask("DUMP", "visitors")))
         self.expect([n2], {"HLEN cart": 2})
         self.expect([n3], {"EXISTS cart bob": 0})  # It has missed the renewal.
         self.write(n3, *put_in_cart("jam", late + 1), ("INCR", "ann"), *log_in("bob", late), ("ZINCRBY", "board", 2000, "p1"))
+        self.write(n3, ("PFADD", "copied", "d"), ("PFADD", "restored", "d"))
         n2.kill()
         n3.terminate()
         self.write(n1, ("ZADD", "board", 3500, "new"))
@@ -77,6 +80,7 @@ class Uses(ConvergentCase):
         self.expect(cluster, {"HMGET cart milk tea jam": [b"1"] * 3, "PEXPIRETIME cart": late + 1, "MGET ann bob": [b"1", b"1"],
                               "PEXPIRETIME ann": late, "PEXPIRETIME bob": late, "ZCARD board": PLAYERS,
                               "ZREVRANGE board 0 2 WITHSCORES": b"p1 4001 new 3500 p2998 2998".split()})
+        self.expect(cluster, {"PFCOUNT copied": 4, "PFCOUNT restored": 4})
         self.assert_replicas_agree(n1)
 
     def test_a_rolling_upgrade_under_writes_loses_nothing(self):
