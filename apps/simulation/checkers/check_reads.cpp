@@ -1,4 +1,5 @@
 #include "apps/simulation/checkers/checkers.hpp"
+#include "apps/simulation/checkers/crdt_effect.hpp"
 
 #include <fmt/format.h>
 
@@ -288,6 +289,13 @@ void check_buckets(const evidence& e, findings& out) {
 void check_replies(const evidence& e, findings& out) {
   constexpr std::chrono::milliseconds slack{100};
   constexpr int waits_max = 5;
+  const std::set<std::string_view> adding{"sadd", "hset", "hincrby", "zadd", "zincrby"};
+  std::set<std::pair<bucket_id, std::string_view>> collections;
+  for (const auto& op : e.operations.operations())
+    if (op.request.what == client_request::kind::amend && e.bucket(op.request.bucket).is_convergent())
+      for (const auto& command : crdt_commands_of(op.request))
+        if (adding.count(command.front()) > 0)
+          collections.emplace(op.request.bucket, op.request.key);
   for (const auto& op : e.operations.operations()) {
     if (op.must_succeed && op.result != outcome::ok)
       out.push_back({"serves again after faults", describe(op, e.cluster), op.invoked});
@@ -300,7 +308,9 @@ void check_replies(const evidence& e, findings& out) {
     auto allowed = op.is_read() ? e.cluster.read_timeout : e.cluster.write_timeout;
     if (!op.is_read() && op.request.begins_with_read())
       allowed += e.cluster.read_timeout;
-    if (e.bucket(op.request.bucket).is_convergent()) // Requests for large keys get more time.
+    // A read can wait only for its own large key. A write also waits for other long work on its vnode.
+    if (op.is_read() ? collections.count({op.request.bucket, op.request.key}) > 0
+                     : e.bucket(op.request.bucket).is_convergent())
       allowed += std::max<std::chrono::milliseconds>(waits_max * e.cluster.read_timeout, std::chrono::seconds{6});
     auto began = op.invoked; // A pipelined write of a session has its time after the writes before it.
     for (const auto* x = &op; x->request.seen.follows; --x)
