@@ -111,7 +111,8 @@ void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next
   }
   if constexpr (std::is_base_of_v<vnode_request<Request>, Request>)
     request.version = ctx_.spoken_with(to);
-  auto timeout = s->waiting ? page_timeout_max : sync_context::page_timeout;
+  // The local replica may need long to store a large convergent key, and a new attempt would need as long.
+  auto timeout = s->waiting || to == ctx_.env->self ? page_timeout_max : sync_context::page_timeout;
   ctx_.self->request(*target, timeout, std::move(request))
       .then(
           [s, next, number](const Reply& reply) {
