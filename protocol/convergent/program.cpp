@@ -1,5 +1,6 @@
 // The class `program` of write.hpp: what its commands read, and the limits on their work and on the size of the key.
 #include "base/pause_point.hpp"
+#include "base/whole_number.hpp"
 #include "base/work_limit.hpp"
 #include "protocol/convergent/recorder.hpp"
 #include "protocol/convergent/write.hpp"
@@ -75,11 +76,32 @@ std::optional<program> program::decode(std::string_view request, bool ignores_li
     if (args.empty())
       return std::nullopt;
     if (const auto* command = commands::data_commands().find_for(args);
-        command != nullptr && command->accepts(args.size()))
-      all.append(commands::access_of(*command, {args, 0}));
+        command != nullptr && command->accepts(args.size())) {
+      auto access = commands::access_of(*command, {args, 0});
+      x.is_trim_ = !x.is_transaction_ && access.what == commands::effect::trims;
+      all.append(std::move(access));
+    }
   }
   x.wanted_ = select_for(std::move(all), request);
   return x;
+}
+
+/// Null if the range has ended, or if other clients fill it as fast as it is removed.
+std::shared_ptr<const program> program::after_trim_step() const {
+  constexpr auto step = static_cast<int64_t>(selection::trimmed_per_step);
+  if (static_cast<uint64_t>(trimmed_) > commands::replacing_factor * commands::convergent_max.members)
+    return nullptr;
+  auto args = commands_.front();
+  if (commands::data_commands().find_for(args)->name == std::string_view{"zremrangebyrank"}) {
+    auto start = to_integer(args[2]).value_or(0), stop = to_integer(args[3]).value_or(0);
+    if ((start < 0 && start >= -step) || (stop >= 0 && stop < step))
+      return nullptr;
+    args[2] = std::to_string(start < 0 ? start + step : start);
+    args[3] = std::to_string(stop < 0 ? stop : stop - step);
+  }
+  auto rest = std::make_shared<program>(decode(strong::encode_command({args.begin(), args.end()})).value());
+  rest->trimmed_ = trimmed_ + step;
+  return rest;
 }
 
 std::optional<write_plan> program::run(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed,
@@ -100,12 +122,18 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
       plan = plan_without_runs(before, selected.empty() ? wanted_ : selected, is_transaction_);
       return;
     }
+    auto may_be_step = is_trim_ && before.omitted.is_large && answer.number == int64_t{selection::trimmed_per_step};
+    answer.number += trimmed_;
     const auto& size_max = uses_periods(read) ? commands::convergent_max : commands::convergent_max_in_upgrade;
     auto intent = copy.changes().empty() ? drafted_intent{} : intent_of(copy.changes(), before);
     if (intent && !ignores_limit_ && is_too_big(copy.changes(), before.shown, *intent, size_max))
       plan = failed_plan(size_max.refusal());
     else if (intent)
-      plan = {std::move(intent->bytes), strong::encode(answer), before.exists()};
+      plan = {std::move(intent->bytes),
+              strong::encode(answer),
+              before.exists(),
+              {},
+              may_be_step ? after_trim_step() : nullptr};
   };
   try {
     if (!within_work_limit(work, work_limit_of(commands_, view->shown.count - view->omitted.totals.count)))

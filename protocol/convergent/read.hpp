@@ -29,6 +29,8 @@ struct selection {
   std::string_view runs_after{};
 
   static constexpr uint64_t usual_runs_max = 16'384, runs_per_step = 2048;
+  /// Outside a transaction, a longer range of a large key is removed in steps.
+  static constexpr size_t trimmed_max = 16'384, trimmed_per_step = 4096;
 
   std::string encode() const;
   static std::optional<selection> decode(std::string_view bytes);

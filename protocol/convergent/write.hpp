@@ -7,6 +7,7 @@
 #include "base/result.hpp"
 #include "protocol/data/dot_clock.hpp"
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 
 namespace crema::protocol::convergent {
 
+class program;
 struct key_view;
 
 struct write_plan {
@@ -23,6 +25,8 @@ struct write_plan {
   /// Not empty: the key cannot be removed yet, because the read lacks some of its runs. The request writes `intent`, if
   /// there is one, and then starts over with this selection.
   std::string reads_next{};
+  /// Not null: `intent` removes only the start of a range. Once it is written, this program removes the rest.
+  std::shared_ptr<const program> rest{};
 };
 
 // These return nothing if `read` is malformed.
@@ -49,8 +53,11 @@ public:
                                 std::string_view selected = {}) const;
 
 private:
+  std::shared_ptr<const program> after_trim_step() const;
+
   std::vector<std::vector<std::string>> commands_;
-  bool is_transaction_ = false, ignores_limit_ = false;
+  bool is_transaction_ = false, ignores_limit_ = false, is_trim_ = false;
+  int64_t trimmed_ = 0; // By earlier steps.
   std::string wanted_;
 };
 

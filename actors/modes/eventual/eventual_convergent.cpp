@@ -141,7 +141,8 @@ result<void> eventual_operation::on_plan(std::optional<convergent::write_plan> p
     return malformed_object();
   auto& x = *convergent_;
   existed_ = plan->existed || (has_removed_part() && existed_);
-  x.is_step = !plan->reads_next.empty() && !plan->intent.empty();
+  x.rest = std::move(plan->rest);
+  x.is_step = (!plan->reads_next.empty() || x.rest) && !plan->intent.empty();
   if (!plan->reads_next.empty()) {
     x.selection = std::move(plan->reads_next);
     read_next_ = !x.is_step;
@@ -171,6 +172,10 @@ void eventual_operation::go_on_after_step() {
   if (answered || !convergent_->is_step || !put_ || !put_->replied() || !put_->done())
     return;
   convergent_->is_step = false;
+  if (convergent_->rest) {
+    convergent_->program = std::exchange(convergent_->rest, nullptr);
+    convergent_->selection = convergent_->program->wanted();
+  }
   convergent_->sent_again.clear();
   convergent_->lagging.clear();
   put_.reset();

@@ -127,7 +127,8 @@ private:
   struct planning;
   struct convergent_state {
     std::shared_ptr<const protocol::convergent::program> program;
-    std::shared_ptr<planning> queued; // Set while the write waits for the plan_queue.
+    std::shared_ptr<const protocol::convergent::program> rest; // Replaces it when the present step is written.
+    std::shared_ptr<planning> queued;                          // Set while the write waits for the plan_queue.
     std::string selection, intent;
     bool reads_whole = false, adds_content = false;
     timestamp newest_read = 0;

@@ -4,6 +4,7 @@
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/sorted_set.hpp"
 #include "commands/convergence.hpp"
+#include "protocol/convergent/read.hpp"
 #include "protocol/convergent/view.hpp"
 #include "protocol/data/page.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -135,11 +136,14 @@ std::optional<std::string> member_index::answer(const query& asked, slot_names& 
     auto trims = access.what == commands::effect::trims;
     auto found = run(trims ? listing_of(command->name, args) : args);
     if (trims) {
+      if (!request->transaction && found.items.size() > selection::trimmed_max)
+        found.items.resize(selection::trimmed_per_step);
       for (const auto& x : found.items) {
         meter_.charge_items();
         trimmed.insert(slot_name{kind_, x.text}.encode());
       }
-      run(args);
+      if (request->transaction) // Later commands see the removal.
+        run(args);
     }
     pause_scope pauses{meter_};
     if (access.needs_all)

@@ -299,6 +299,24 @@ TEST_P(ConvergentBucket, ScrubRestoresALostObjectAndAnOldTotal) {
   EXPECT_EQ(protocol::restored(conflict_rule::crdt, clock(0), verdict.right), stored(1));
 }
 
+TEST_P(ConvergentBucket, TrimsALongRangeAndCountsAllItsSteps) {
+  start("eventual", 2, 2);
+  const int count = GetParam() ? 17'000 : 1000;
+  for (const auto& [first, last] : {std::pair{3, count - 6}, {3 - count, -6}}) {
+    for (int from = 0; from < count; from += 250) {
+      std::deque<std::string> numbers;
+      command args{"ZADD", "k"};
+      for (int i = from; i < from + 250; ++i)
+        args.insert(args.end(), 2, numbers.emplace_back(std::to_string(i)));
+      run(0, args);
+    }
+    auto writes = clock(0).size();
+    EXPECT_EQ(run(0, {"ZREMRANGEBYRANK", "k", std::to_string(first), std::to_string(last)}), count - 8);
+    EXPECT_EQ(clock(0).size() - writes, GetParam() ? 2U : 1U);
+    EXPECT_EQ(run(1, {"ZREM", "k", "2", "3", std::to_string(count - 5)}), 2);
+  }
+}
+
 TEST_P(ConvergentBucket, AppliesACausalDeltaOnlyAfterItsCause) {
   start("causal", 1, 1);
   deaf = {2};
