@@ -2,6 +2,7 @@
 
 #include "apps/node/restart.hpp"
 #include "apps/serve/cluster_age.hpp"
+#include "apps/serve/redis/redis_files.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "base/text.hpp"
 #include "config/listen.hpp"
@@ -44,6 +45,14 @@ void record_changes(const std::vector<protocol::user_change>& changes, const nod
     by_kind[x.is_setting ? protocol::event_kind::config : protocol::event_kind::user].push_back(change_in_words(x));
   for (const auto& [kind, words] : by_kind)
     record({kind, "the cluster follows this node's configuration: " + joined(words, ", ")});
+}
+
+/// Empty if the node has loaded no data of Redis.
+std::string loaded_fingerprint(const serve_record& record) {
+  auto origin = record.origin.value_or(data_origin{});
+  if (origin.loaded.empty() || !glance_at_file(origin.loaded).has_data)
+    return {};
+  return state_of_file(origin.loaded, origin.files[origin.loaded]).content;
 }
 
 } // namespace
@@ -237,6 +246,8 @@ bool serve_hooks::prepare(const node_view& view, client_backend& node, const rec
       order.users.push_back({protocol::setting::served, "", "on", true});
       auto now_ms = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
       order.users.push_back({founded_at_setting, "", std::to_string(now_ms), true});
+      if (auto file = loaded_fingerprint(directory_.record); !file.empty())
+        order.users.push_back({loaded_file_setting, "", std::move(file), true});
       if (load_.loaded_bytes() > 0)
         order.users.push_back({loaded_bytes_setting, "", std::to_string(load_.loaded_bytes()), true});
     }
