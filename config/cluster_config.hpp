@@ -70,6 +70,8 @@ struct cluster_config {
   std::chrono::milliseconds read_timeout{1000};
   std::chrono::milliseconds write_timeout{2000};
   std::chrono::milliseconds durability_interval{100};
+  /// A member that is absent so long is vacated. 0: never. The ring's setting vacate-after-s overrides it.
+  std::chrono::seconds vacate_after{0};
   /// While nobody needs a password, only clients on a node's own machine are let in. Absent: everybody is, with a
   /// warning.
   std::optional<bool> protected_mode;

@@ -174,7 +174,20 @@ namespace crema::protocol {
   BUG(refusal_called_unknown) \
   BUG(reserve_ignored) \
   BUG(short_copy_accepted) \
-  BUG(slow_node_kept)
+  BUG(slow_node_kept) \
+  BUG(remote_ack_counts) \
+  BUG(hedge_leaves_zone) \
+  BUG(copy_meets_only_zone) \
+  BUG(local_without_meeting) \
+  BUG(replace_ignores_zones) \
+  BUG(vacated_counts_as_gone) \
+  BUG(vacated_vnodes_dropped) \
+  BUG(floor_skips_vacated) \
+  BUG(vacated_always_excused) \
+  BUG(token_without_vacating) \
+  BUG(one_view_vacates) \
+  BUG(site_is_vacated) \
+  BUG(vacating_not_replanned)
 // clang-format on
 
 #define CREMA_BUG_ENUMERATOR(name) name,

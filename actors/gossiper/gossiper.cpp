@@ -209,11 +209,14 @@ void on_peers_changed(gossiper_self self) {
 void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat& h) {
   auto& st = self->state;
   if (st.ring_manager)
-    self->send(st.ring_manager, peer_progress{h.from,
-                                              h.epoch,
-                                              {h.epoch_taken, h.to_get, h.got, h.former},
-                                              {h.stored, h.disk_free},
-                                              st.relays->reached_by(h.from)});
+    self->send(st.ring_manager,
+               peer_progress{h.from,
+                             h.epoch,
+                             {h.epoch_taken, h.to_get, h.got, h.former},
+                             {h.stored, h.disk_free},
+                             st.relays->reached_by(h.from),
+                             h.version >= heartbeat::first_with_id_ranges ? h.reaches : std::vector<node_id>{},
+                             !h.drained && h.unfit.empty()});
   st.env->shared.write().condition.set_incidents(h.from, h.incidents);
   auto is_slow = st.paces->is_used_last(h.from);
   if (std::tie(p.drained, p.release, p.unfit, p.is_slow) != std::tie(h.drained, h.release, h.unfit, is_slow)) {

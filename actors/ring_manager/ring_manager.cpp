@@ -115,6 +115,7 @@ void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) 
   for (auto& x : protocol::events_between(*before, *newest, env->self))
     env->record(std::move(x));
   plans.on_epoch(*before, ring());
+  vacating.watch->on_epoch(*before, ring());
   roles.on_ring(newest, now());
   discovery.gossip.on_epoch(now());
   news = true;
@@ -210,6 +211,9 @@ std::map<std::string, uint64_t> counters_of(const ring_manager_state& st) {
   std::map<std::string, uint64_t> result{
       {"epoch", ring.epoch},
       {"agreement_blocked", st.directories.majority_unnamed ? 1 : 0},
+      {"members_vacated",
+       std::count_if(ring.members.begin(), ring.members.end(), [](const auto& m) { return m.is_vacated(); })},
+      {"vacating_blocked", st.vacating.is_blocked ? 1 : 0},
       {"change_moving", ring.joint() ? 1 : 0},
       {"change_settling", !ring.joint() && !ring.former.empty() ? 1 : 0},
       {"change_paused", ring.job && ring.job->paused ? 1 : 0},
@@ -289,6 +293,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
   st.gossiper = options.gossiper;
   st.root = options.root;
   st.sizes.emplace(st, options);
+  st.vacating.watch.emplace(st.env->self, st.env->config.peers.suspect_after);
   st.candidates.will_admit = options.will_admit;
   drop_unexpected(self, st.env);
   st.newest = st.env->first_ring;
@@ -325,6 +330,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         if (s.now() - s.measured.at >= ring_manager_state::measurements::interval) {
           look_around(self);
           recover_from_copies(self);
+          watch_absences(self);
           settle(self);
         }
         self->delayed_send(self, ring_manager_state::tick_interval, tick{});
@@ -378,6 +384,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto& s = self->state;
         s.state.progress[x.node] = x.what;
         s.measured.usage[x.node] = x.usage;
+        s.vacating.watch->on_heartbeat(x.node, x.reaches, x.is_fit, s.now());
         s.discovery.peer_epochs[x.node] = x.epoch;
         if (auto peer = s.peers.find(x.node); peer != s.peers.end()) {
           auto collects = peer->second.version >= first_with_one_proposer && !s.env->shared->leases.leaves(x.node);
@@ -399,6 +406,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         self->state.discovery.peer_epochs.erase(x.node);
         self->state.measured.usage.erase(x.node);
         self->state.sizes->on_unlinked(x.node);
+        self->state.vacating.watch->on_unlinked(x.node);
       },
       [self](const join_request& x) { return on_join(self, x); },
       [self](const address_notes& x) { self->send(self->state.root, x); },

@@ -13,6 +13,7 @@
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/ring_gossip.hpp"
 #include "protocol/topology/topology_force.hpp"
+#include "protocol/topology/vacating.hpp"
 
 #include <map>
 #include <memory>
@@ -51,6 +52,13 @@ struct ring_manager_state : protocol::agreement_outbox {
     std::map<node_id, protocol::node_usage> usage; ///< The disks of this node and of linked peers.
     protocol::move_pace pace;
     monotonic_time at{};
+  };
+  struct absent_members {
+    std::optional<protocol::absence_watch> watch;
+    std::map<node_id, std::string> notes; ///< From the last protocol::vacating_outlook, as is the next field.
+    bool is_blocked = false;
+    turn_timer due;
+    monotonic_time surveyed{};
   };
 
   // Effects of the agreement.
@@ -96,6 +104,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   user_order_queue user_orders;
   join_candidates candidates;
   role_proposals roles;
+  absent_members vacating;
   turn_timer next_step; ///< Runs while the next step of a topology change is due.
 };
 using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
@@ -156,12 +165,14 @@ void offer_formats(ring_manager_state& st);
 /// The oldest message version that this node speaks with a linked peer.
 uint16_t oldest_linked_version(const ring_manager_state& st);
 
-// ring_users.cpp, ring_growth.cpp and ring_copies.cpp, in this order.
+// ring_users.cpp, ring_growth.cpp, ring_vacating.cpp and ring_copies.cpp, in this order.
 
 /// Proposes the next queued change of users or settings, if one is due.
 void propose_users(ring_manager_self self);
 /// Proposes to admit a candidate, if the cluster admits nodes without a plan. Called at every tick.
 void admit_candidates(ring_manager_self self);
+/// Proposes to vacate absent members, or to give returned ones a share. Called every second.
+void watch_absences(ring_manager_self self);
 /// Lets members vote again after most of them have moved to copies of their data directories. Called every second.
 void recover_from_copies(ring_manager_self self);
 

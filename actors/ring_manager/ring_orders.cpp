@@ -88,6 +88,9 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
   if (!st.ring().orders_pipelines() && after.orders_pipelines())
     if (auto why = too_old_for_settings(st, first_with_transactions, "ordered_pipelines needs"); !why.empty())
       return why;
+  if (!st.ring().uses_sites() && after.uses_sites())
+    if (auto why = too_old_for_settings(st, first_with_sites, "settings for zones need"); !why.empty())
+      return why;
   if (st.ring().settings.empty() && !after.settings.empty())
     if (auto why = too_old_for_settings(st, first_with_collections, "functions and keyspace notifications need");
         !why.empty())
@@ -159,7 +162,7 @@ std::string never_heard(const ring_manager_state& st) {
 std::string not_proposable(const protocol::ring& next, bool alone) {
   std::string names;
   for (const auto& m : next.members)
-    if (m.directory == 0 && m.state != protocol::member_state::gone && m.state != protocol::member_state::joining)
+    if (m.directory == 0 && m.votes())
       names += (names.empty() ? "" : ", ") + m.name;
   if (names.empty())
     return {};
@@ -403,6 +406,10 @@ void on_order(ring_manager_self self, topology_query& x) {
     auto shown = to_json(st.env->shared->addresses.in(st.ring()), st.state, st.env->config, st.measured.usage, bytes,
                          st.measured.pace);
     shown["node"] = st.env->name;
+    shown["vacate_after_s"] = protocol::vacate_after(st.ring(), st.env->config.vacate_after).count();
+    for (const auto& [node, note] : st.vacating.notes)
+      if (const auto* m = st.ring().find(node))
+        shown["members"][static_cast<size_t>(m - st.ring().members.data())]["vacating"] = note;
     shown["waiting"] = nlohmann::json::array();
     for (const auto& [name, c] : st.candidates.by_name)
       if (st.ring().find(name) == nullptr)

@@ -19,6 +19,8 @@ const char* to_string(protocol::member_state state) {
     return "leaving";
   case protocol::member_state::gone:
     return "gone";
+  case protocol::member_state::vacated:
+    return "vacated";
   }
   return "?";
 }

@@ -53,7 +53,9 @@ struct peer_progress {
   uint64_t epoch = 0;
   protocol::node_progress what;
   protocol::node_usage usage;
-  size_t reached = 0; ///< The number of its peers that it hears.
+  size_t reached = 0;             ///< The number of its peers that it hears.
+  std::vector<node_id> reaches{}; ///< Those peers, from protocol::to_id_ranges().
+  bool is_fit = true;             ///< It is neither unfit nor drained.
 };
 
 /// Ring manager -> gossiper: of this node's disk.

@@ -26,6 +26,10 @@ uint64_t room_floor(uint64_t room, uint64_t reserve) {
   return room - (room - std::min(room, reserve / 2)) / 2 - room / 16;
 }
 
+uint64_t bytes_until_low(uint64_t room, uint64_t reserve, uint64_t stored) {
+  return room - std::min(room, std::max(2 * reserve, (stored + room) / 11));
+}
+
 disk_level next_level(disk_level before, uint64_t room, uint64_t reserve, uint64_t stored) {
   const std::pair<disk_level, uint64_t> limits[] = {{disk_level::exhausted, reserve / 2},
                                                     {disk_level::full, reserve},

@@ -37,6 +37,9 @@ uint64_t default_reserve(uint64_t capacity, uint64_t memtable_bytes);
 /// @param stored the size of the database. A disk is also low with less room than a tenth of it.
 disk_level next_level(disk_level before, uint64_t room, uint64_t reserve, uint64_t stored);
 
+/// The bytes that a disk can take before it is low.
+uint64_t bytes_until_low(uint64_t room, uint64_t reserve, uint64_t stored);
+
 /// Deletes need space before they free any. So writes wait for the next compaction when the room falls below this
 /// floor: half the way down to half of the reserve, which that compaction needs, and a further sixteenth of the room.
 /// @param room as it was after the last compaction.

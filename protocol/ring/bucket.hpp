@@ -50,10 +50,23 @@ constexpr const char* quorums_need_a_number =
 
 constexpr const char* only_sharded_buckets_order = "applies only to strong buckets with \"transactions\": \"slot\"";
 
+/// The numbers of a bucket that are derived from the zones (docs/internals/sites.md).
+struct zone_rules {
+  uint32_t n_per_zone = 0; ///< 0: n is given. Otherwise n is the sum over the zones.
+  /// A majority of the owners in the coordinator's zone. The number r or w is then the smallest such majority.
+  bool local_r = false, local_w = false;
+  friend bool operator==(const zone_rules& a, const zone_rules& b) {
+    return std::tie(a.n_per_zone, a.local_r, a.local_w) == std::tie(b.n_per_zone, b.local_r, b.local_w);
+  }
+};
+
 /// Copies, and how many of them a read and a write need (Dynamo §4.5).
 struct quorums {
   uint32_t n = 3, r = 2, w = 2;
-  friend bool operator==(const quorums& a, const quorums& b) { return a.n == b.n && a.r == b.r && a.w == b.w; }
+  zone_rules zones{};
+  friend bool operator==(const quorums& a, const quorums& b) {
+    return a.n == b.n && a.r == b.r && a.w == b.w && a.zones == b.zones;
+  }
   friend bool operator!=(const quorums& a, const quorums& b) { return !(a == b); }
 };
 
@@ -79,8 +92,13 @@ struct bucket {
   eviction_policy maxmemory_policy = eviction_policy::noeviction;
   /// Sharded: the commands of a pipeline take effect in their order, also if they have different keys.
   bool ordered_pipelines = false;
+  zone_rules zones{};
+  std::string primary_zone{}; ///< Strong: the zone of the primaries, where possible. Empty: that of the clients.
 
   bool is_sharded() const { return has_primaries() && !in_one_partition; }
+  bool has_zone_settings() const {
+    return zones.n_per_zone != 0 || beside().zones.n_per_zone != 0 || !primary_zone.empty();
+  }
   bool has_eviction_settings() const { return maxmemory != 0 || maxmemory_policy != eviction_policy::noeviction; }
   uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
   /// The usual value is not stored: it then follows n, and older releases can read the ring.
@@ -94,13 +112,14 @@ struct bucket {
     return protocol::partition_of(in_one_partition ? name : key, partitions);
   }
 
-  quorums present() const { return {n, r, w}; }
+  quorums present() const { return {n, r, w, zones}; }
   /// Those of the ring's other table: `next` or `former`.
   quorums beside() const { return other.value_or(present()); }
   void set(const quorums& x) {
     n = x.n;
     r = x.r;
     w = x.w;
+    zones = x.zones;
   }
   /// While joint: more owners may lack a write than the numbers to be allow, so that those that stay have to meet the
   /// others as well (docs/internals/membership.md, rule R3).
@@ -111,10 +130,10 @@ struct bucket {
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
                     a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy,
-                    a.ordered_pipelines) == std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy,
-                                                     b.durability, b.read_repair, b.other, b.created,
-                                                     b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy,
-                                                     b.ordered_pipelines);
+                    a.ordered_pipelines, a.zones, a.primary_zone) ==
+           std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
+                    b.other, b.created, b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy,
+                    b.ordered_pipelines, b.zones, b.primary_zone);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };

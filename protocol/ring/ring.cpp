@@ -128,7 +128,7 @@ void note_named(const ring& before, ring& next) {
 bool ring::has_placement_of(const ring& other) const {
   auto fields = [](const ring& x) {
     return std::tie(x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners, x.next,
-                    x.former, x.since, x.job);
+                    x.former, x.since, x.job, x.last_vacating);
   };
   return fields(*this) == fields(other);
 }
@@ -147,9 +147,17 @@ bool ring::orders_pipelines() const {
   return std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.ordered_pipelines; });
 }
 
+bool ring::uses_sites() const {
+  auto has_vacated = [](const std::vector<member>& all) {
+    return std::any_of(all.begin(), all.end(), [](const member& m) { return m.is_vacated(); });
+  };
+  return last_vacating != 0 || has_vacated(members) || (job && has_vacated(job->members_before)) ||
+         std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_zone_settings(); });
+}
+
 bool ring::is_readable_by(uint16_t version) const {
   auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
-  return (settings.empty() || version >= first_with_collections) &&
+  return (settings.empty() || version >= first_with_collections) && (!uses_sites() || version >= first_with_sites) &&
          (!orders_pipelines() || version >= first_with_transactions) &&
          (!uses_eviction() || version >= first_with_eviction) &&
          (version >= first_with_convergent_types ||

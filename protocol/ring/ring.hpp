@@ -24,6 +24,8 @@ enum class member_state : uint8_t {
   joining = 1, ///< Not asked for reads, and has no vote, before it has what it is to own.
   leaving = 2, ///< Owns nothing more once its data has been moved; has a vote until then.
   gone = 3,    ///< An operator said that its process is gone for good: like leaving, but nobody waits for it.
+  /// It was absent for too long, and has lost its places and its vote. It keeps its data, and may return at any time.
+  vacated = 4,
 };
 
 struct member {
@@ -37,7 +39,11 @@ struct member {
   member_state state = member_state::full;
   uint64_t named = 0; ///< The epoch that first named this directory.
 
+  /// True if it is to own partitions.
   bool stays() const { return state == member_state::full || state == member_state::joining; }
+  bool is_vacated() const { return state == member_state::vacated; }
+  /// True if it is no member any more once the change has settled.
+  bool departs() const { return state == member_state::leaving || state == member_state::gone; }
   bool votes() const { return state == member_state::full || state == member_state::leaving; } ///< On the next epoch.
   friend bool operator==(const member& a, const member& b) {
     return std::tie(a.id, a.name, a.host, a.zone, a.weight, a.peer_port, a.resp_port, a.directory, a.state, a.named) ==
@@ -108,6 +114,8 @@ size_t moved(const ring_table& from, const ring_table& to);
 /// The names in ring::settings, beside those of stored_formats.
 namespace setting {
 constexpr const char* cluster_enabled = "cluster-enabled"; ///< "yes" or "no". Absent: the configuration decides.
+constexpr const char* vacate_after =
+    "vacate-after-s"; ///< Seconds, or "0" for never. Absent: the configuration decides.
 constexpr const char* events = "notify-keyspace-events";
 /// The budget that the dbs of `crema serve` share, in bytes, and its policy. Defaults are not stored.
 constexpr const char* maxmemory = "maxmemory";
@@ -143,12 +151,17 @@ struct ring {
   std::map<std::string, std::string> users;
   /// Values that hold for the whole cluster. A ring that has any can be read only by nodes of message version 23.
   ring_settings settings;
+  /// The last epoch in which a vacated member stopped being an owner. 0: there is none. That member may still serve by
+  /// an older ring.
+  uint64_t last_vacating = 0;
 
   bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
   bool uses_periods() const { return stores(stored_formats[stored_format::periods]); }
   /// True if it has a budget or an eviction policy.
   bool uses_eviction() const;
   bool orders_pipelines() const;
+  /// True if a bucket has a setting for zones, or a member is or was vacated.
+  bool uses_sites() const;
   /// False if a node with this message version could not read the settings, or the data that they allow.
   bool is_readable_by(uint16_t version) const;
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }

@@ -17,10 +17,13 @@ constexpr uint8_t format_min_in_sync = 6; // With that setting of buckets, and a
 constexpr uint8_t format_settings = 7;    // With settings, and all that 6 has. Message version 23.
 constexpr uint8_t format_budgets = 8;     // With the budgets of buckets, and all that 7 has. Message version 29.
 constexpr uint8_t format_pipelines = 9;   // With ordered_pipelines, and all that 8 has. Message version 30.
+constexpr uint8_t format_sites = 10;      // With zone settings and vacating, and all that 9 has. Message version 31.
 
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
   auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (x.uses_sites())
+    return format_sites;
   if (x.orders_pipelines())
     return format_pipelines;
   if (any_bucket([](const bucket& b) { return b.has_eviction_settings(); }))
@@ -69,10 +72,15 @@ void write_groups(byte_writer& out, const std::vector<replica_group>& groups) {
   }
 }
 
-void write_quorums(byte_writer& out, const quorums& x) {
+void write_quorums(byte_writer& out, const quorums& x, uint8_t its_format) {
   out.varint(x.n);
   out.varint(x.r);
   out.varint(x.w);
+  if (its_format >= format_sites) {
+    out.u8(static_cast<uint8_t>(x.zones.n_per_zone));
+    out.u8(x.zones.local_r ? 1 : 0);
+    out.u8(x.zones.local_w ? 1 : 0);
+  }
 }
 
 void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t its_format) {
@@ -82,14 +90,14 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t
     out.be16(b.db);
     out.bytes(b.name);
     out.u8(static_cast<uint8_t>(b.mode));
-    write_quorums(out, b.present());
+    write_quorums(out, b.present(), its_format);
     out.u8(static_cast<uint8_t>(b.conflict));
     out.u8(b.sloppy ? 1 : 0);
     out.u8(static_cast<uint8_t>(b.durability));
     out.u8(static_cast<uint8_t>(b.read_repair));
     out.u8(b.other ? 1 : 0);
     if (b.other)
-      write_quorums(out, *b.other);
+      write_quorums(out, *b.other, its_format);
     out.varint(b.created);
     if (its_format >= format_roles)
       out.u8(b.in_one_partition ? 1 : 0);
@@ -101,6 +109,8 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t
     }
     if (its_format >= format_pipelines)
       out.u8(b.ordered_pipelines ? 1 : 0);
+    if (its_format >= format_sites)
+      out.bytes(b.primary_zone);
   }
 }
 
@@ -200,7 +210,7 @@ bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& memb
       m.resp_port = in.be16();
       m.directory = in.u64();
       auto state = in.u8();
-      if (state > static_cast<uint8_t>(member_state::gone))
+      if (state > static_cast<uint8_t>(its_format >= format_sites ? member_state::vacated : member_state::gone))
         return false;
       m.state = static_cast<member_state>(state);
       m.named = in.varint();
@@ -225,7 +235,7 @@ void read_groups(byte_reader& in, std::vector<replica_group>& groups) {
 }
 
 /// @returns nothing if it is malformed.
-std::optional<quorums> read_quorums(byte_reader& in) {
+std::optional<quorums> read_quorums(byte_reader& in, uint8_t its_format) {
   quorums x;
   for (auto* number : {&x.n, &x.r, &x.w}) {
     auto read = in.varint();
@@ -233,6 +243,10 @@ std::optional<quorums> read_quorums(byte_reader& in) {
       return std::nullopt;
     *number = static_cast<uint32_t>(read);
   }
+  if (its_format >= format_sites)
+    x.zones = {in.u8(), in.u8() != 0, in.u8() != 0};
+  if (x.zones.n_per_zone > copies_max || (x.zones.n_per_zone == 0 && (x.zones.local_r || x.zones.local_w)))
+    return std::nullopt;
   return x;
 }
 
@@ -252,14 +266,14 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     b.name = in.bytes();
     if (!read_enum(in, bucket_modes.back(), b.mode))
       return false;
-    auto present = read_quorums(in);
+    auto present = read_quorums(in, its_format);
     if (!present || !read_enum(in, conflict_rule::crdt, b.conflict))
       return false;
     b.set(*present);
     b.sloppy = in.u8() != 0;
     if (!read_enum(in, durability::fsync, b.durability) || !read_enum(in, read_repair::foreground, b.read_repair))
       return false;
-    if (in.u8() != 0 && !(b.other = read_quorums(in)))
+    if (in.u8() != 0 && !(b.other = read_quorums(in, its_format)))
       return false;
     b.created = in.varint();
     b.in_one_partition = its_format >= format_roles && in.u8() != 0;
@@ -268,6 +282,8 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     if (its_format >= format_budgets && !read_enum(in, eviction_policy::volatile_ttl, b.maxmemory_policy))
       return false;
     b.ordered_pipelines = its_format >= format_pipelines && in.u8() != 0;
+    if (its_format >= format_sites)
+      b.primary_zone = in.bytes();
     if (!buckets.empty() && buckets.back().id >= b.id)
       return false;
     buckets.push_back(std::move(b));
@@ -300,6 +316,8 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
     read_texts(in, x.users);
   if (its_format >= format_settings)
     x.settings = ring_settings::read(in);
+  if (its_format >= format_sites)
+    x.last_vacating = in.varint();
   if (in.u8() == 0)
     return in.ok();
   x.job.emplace();
@@ -308,7 +326,7 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
   auto changes = in.varint();
   for (uint64_t i = 0; i < changes && in.ok(); ++i)
     x.job->changes.emplace_back(in.bytes());
-  if (!read_members(in, format, x.job->members_before))
+  if (!read_members(in, its_format, x.job->members_before))
     return false;
   read_groups(in, x.job->groups_before);
   return in.ok();
@@ -345,6 +363,8 @@ std::string encode_ring(const ring& x) {
     write_texts(out, x.users);
   if (its_format >= format_settings)
     x.settings.write(out);
+  if (its_format >= format_sites)
+    out.varint(x.last_vacating);
   out.u8(x.job ? 1 : 0);
   if (!x.job)
     return bytes;
@@ -362,7 +382,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_pipelines))
+  if (its_format != format_first && (its_format < format || its_format > format_sites))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

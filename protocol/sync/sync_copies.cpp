@@ -3,6 +3,7 @@
 #include "protocol/sync/sync_planner.hpp"
 
 #include "protocol/planted.hpp"
+#include "protocol/ring/vacated_owners.hpp"
 #include "protocol/sync/vnode_turns.hpp"
 
 #include <algorithm>
@@ -68,7 +69,8 @@ bool sync_planner::enough_in_reach(vnode_id vnode, bool majority) const {
 /// For good: it is not waited for, whatever it alone had.
 bool sync_planner::is_gone(node_id node) const {
   const auto* member = ring_->find(node);
-  return member == nullptr || member->state == member_state::gone;
+  return member == nullptr || member->state == member_state::gone ||
+         (planted(bug::vacated_counts_as_gone) && member->is_vacated());
 }
 
 /// How many other owners have to be met to find each write that W owners have acknowledged, W - 1 of them perhaps here
@@ -107,18 +109,21 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
     return false;
   uint32_t met = 0, copies = 0; // Of other copies, unless there is nobody else, each may be counting on the other.
   uint32_t empty = 0;           // They wait for a copy of somebody, and know of nothing that is not here.
+  uint32_t excused = 0;
+  const auto& bucket = *ring_->find_bucket(v.note.id.bucket);
   auto owners = owners_of(v.note.id);
   for (auto owner : owners) {
     const auto* note = note_of_linked(owner, v.note.id);
     if (owner == self_ || note == nullptr || note->role != vnode_role::owner || !v.note.clock.covers(note->clock) ||
         !has_told_since(owner, asked, *epoch)) {
       empty += owner != self_ && is_gone(owner) ? 1 : 0; // Nothing will ever come of it.
+      excused += owner != self_ && is_excused(*ring_, owner, bucket, bucket.present(), owners.size()) ? 1 : 0;
       continue;
     }
     ++(!note->gives() ? empty : note->state == vnode_state::catching_up ? copies : met);
   }
   auto here = owns(self_, v.note.id) ? 1U : 0U;
-  if (met + copies + empty + here == owners.size())
+  if (met + copies + empty + here + (met > 0 ? excused : 0) == owners.size())
     return true;
   // What every owner had acknowledged one of them tells, and a few that have crashed together have most likely.
   return v.facts.after_crash ? met > 0 || met + copies + here > owners.size() / 2 : met >= needed;

@@ -282,7 +282,8 @@ bool sync_planner::has_news_for(node_id peer, vnode_id vnode, const dot_clock& c
 std::optional<sync_planner::times> sync_planner::floor() const {
   times result{UINT64_MAX, UINT64_MAX};
   for (const auto& m : ring_->members) {
-    if (planted(bug::absent_forgotten) && m.id != self_ && !is_linked(m.id))
+    if ((planted(bug::absent_forgotten) || (planted(bug::floor_skips_vacated) && m.is_vacated())) && m.id != self_ &&
+        !is_linked(m.id))
       continue;
     auto t = times_.find(m.id);
     if (t == times_.end())

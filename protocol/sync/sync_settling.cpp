@@ -18,7 +18,8 @@ bool sync_planner::plan_temporary(const own_vnode& v, sync_plan& out) const {
     have += has ? 1 : 0;
     up_without += takes_data(owner) && !has ? 1 : 0;
   }
-  if (have == owners.size() || planted(bug::hint_dropped))
+  if (have == owners.size() || planted(bug::hint_dropped) ||
+      (planted(bug::vacated_vnodes_dropped) && ring_->find(self_) != nullptr && ring_->find(self_)->is_vacated()))
     out.drops.push_back({v.note.id, v.note.clock, false});
   else if (v.facts.overdue && up_without == 0 && enough_in_reach(v.note.id, false))
     out.drops.push_back({v.note.id, v.note.clock, true});

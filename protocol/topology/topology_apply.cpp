@@ -54,19 +54,20 @@ private:
   }
 
   reason apply(const leave_node& c) {
-    x_.only_replaced = x_.only_buckets = false;
+    x_.only_buckets = false;
     auto* m = x_.find(c.name);
     if (m == nullptr)
       return unknown("leave", c.name);
     if (m->state == member_state::joining)
       return "leave " + c.name + ": it is only joining (allowed: remove it, or cancel the change)";
-    if (!m->stays())
+    x_.only_replaced = x_.only_replaced && m->is_vacated();
+    if (m->departs())
       return "leave " + c.name + ": it already does (allowed: remove it, if its process is gone for good)";
     return once(c.name, "place") ? (m->state = member_state::leaving, "") : twice(c.name);
   }
 
   reason apply(const remove_node& c) {
-    x_.only_replaced = x_.only_buckets = false;
+    x_.only_buckets = false;
     auto* m = x_.find(c.name);
     if (m == nullptr)
       return unknown("remove", c.name);
@@ -74,6 +75,7 @@ private:
       return twice(c.name);
     if (m->state == member_state::gone)
       return "remove " + c.name + ": it already is being removed (allowed: another node)";
+    x_.only_replaced = x_.only_replaced && m->is_vacated(); // It has no places, so nothing moves.
     if (m->state == member_state::joining && !has_role(now_, m->id))
       x_.forget(m->id);
     else
@@ -88,7 +90,8 @@ private:
       return unknown("replace", c.name);
     if (m->state == member_state::joining)
       return "replace " + c.name + ": it is only joining (allowed: remove it and let " + c.by.name + " join)";
-    if (!m->stays())
+    x_.only_replaced = x_.only_replaced && !m->is_vacated(); // It has no places to pass on.
+    if (m->departs())
       return "replace " + c.name + ": it already leaves, and others get what it has (allowed: let " + c.by.name +
              " join)";
     if (!once(c.name, "place"))
@@ -109,6 +112,9 @@ private:
   }
   reason apply(const set_zone& c) {
     return with("set the zone of", c.name, "zone", [&](member& m) { m.zone = c.zone; });
+  }
+  reason apply(const return_node& c) {
+    return with("return", c.name, "place", [](member& m) { m.state = m.is_vacated() ? member_state::full : m.state; });
   }
   reason apply(const set_group& c) {
     if (x_.groups.empty())
@@ -294,8 +300,8 @@ private:
     if (!once(node.name, "place"))
       return twice(node.name);
     if (const auto* m = x_.find(node.name); m != nullptr)
-      return what + "there is a node of that name" + (m->stays() ? "" : ", which is leaving") +
-             " (allowed: another name" + (m->stays() ? ")" : ", or wait until it has left)");
+      return what + "there is a node of that name" + (!m->departs() ? "" : ", which is leaving") +
+             " (allowed: another name" + (!m->departs() ? ")" : ", or wait until it has left)");
     for (const auto& m : x_.members) {
       if (node.directory != 0 && m.directory == node.directory)
         return what + "its data directory is that of " + m.name + " (allowed: an empty data_dir)";
@@ -330,7 +336,7 @@ private:
       return unknown(what, name);
     if (!once(name, kind))
       return twice(name);
-    if (!m->stays())
+    if (m->departs())
       return what + " " + name + ": it is leaving (allowed: a node that stays)";
     f(*m);
     return {};

@@ -32,6 +32,7 @@ struct words {
   }
   std::string operator()(const set_group& x) const { return "move " + x.name + " to group " + x.group; }
   std::string operator()(const rebalance&) const { return "rebalance"; }
+  std::string operator()(const return_node& x) const { return "return " + x.name; }
   std::string operator()(const create_bucket& x) const { return to_words(x); }
   std::string operator()(const set_bucket& x) const { return to_words(x); }
   std::string operator()(const drop_bucket& x) const { return to_words(x); }

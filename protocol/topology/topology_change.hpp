@@ -71,9 +71,13 @@ struct set_group {
 };
 /// Evens out what is uneven: after replacements by nodes elsewhere, say.
 struct rebalance {};
+/// Gives a vacated member its vote and a share again. Only the cluster itself asks for this (vacating.hpp).
+struct return_node {
+  std::string name;
+};
 
 using topology_change = std::variant<join_node, leave_node, remove_node, replace_node, set_weight, set_zone, set_groups,
-                                     set_group, rebalance, create_bucket, set_bucket, drop_bucket>;
+                                     set_group, rebalance, create_bucket, set_bucket, drop_bucket, return_node>;
 
 /// "join n4", "set the weight of n2 to 3", ...
 std::string to_words(const topology_change& change);

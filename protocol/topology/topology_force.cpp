@@ -16,7 +16,7 @@ namespace crema::protocol {
 
 namespace {
 
-bool votes(const member& m) { return m.state != member_state::joining; }
+bool votes(const member& m) { return m.state != member_state::joining && !m.is_vacated(); }
 
 class forcing {
 public:
@@ -106,6 +106,8 @@ private:
     return {};
   }
 
+  bool stays_vacated(const member& m) const { return m.is_vacated() && given_.reachable.count(m.id) == 0; }
+
   std::string check_majorities() const {
     std::vector<std::string> there, left, silent, unknown;
     size_t voters = 0, after = 0, reached = 0;
@@ -114,7 +116,7 @@ private:
       voters += votes(m) ? 1 : 0;
       if (votes(m) && given_.voting.count(m.id) > 0)
         there.push_back(m.name);
-      if (lost_.count(m.id) > 0 || (lost_.empty() && !m.votes()))
+      if (lost_.count(m.id) > 0 || (lost_.empty() && !m.votes()) || stays_vacated(m))
         continue;
       ++after;
       reached += given_.reachable.count(m.id);
@@ -153,7 +155,7 @@ private:
         base.removed.push_back({m.id, m.name, m.directory});
         continue;
       }
-      if (now_.former.empty())
+      if (m.is_vacated() ? !stays_vacated(m) : now_.former.empty())
         m.state = member_state::full;
       base.members.push_back(std::move(m));
     }

@@ -231,8 +231,9 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   after.next_bucket = draft.next_bucket;
   if (after.origin == 0)
     after.origin = given.origin;
-  auto nobody_comes_or_goes = std::all_of(draft.members.begin(), draft.members.end(),
-                                          [](const member& m) { return m.state == member_state::full; });
+  auto nobody_comes_or_goes = std::all_of(draft.members.begin(), draft.members.end(), [](const member& m) {
+    return m.state == member_state::full || m.is_vacated();
+  });
   if (next == owners && nobody_comes_or_goes && !change_quorums(after.buckets)) {
     after.next.clear();
     after.job.reset();

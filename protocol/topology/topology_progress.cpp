@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/vacated_owners.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -86,7 +87,7 @@ std::optional<topology_step> new_directory(const ring& now, const topology_state
 }
 
 bool somebody_leaves(const ring& now) {
-  return std::any_of(now.members.begin(), now.members.end(), [](const member& m) { return !m.stays(); });
+  return std::any_of(now.members.begin(), now.members.end(), [](const member& m) { return m.departs(); });
 }
 
 /// What roles wait for that are not as they are to be. @param usually if no operator has to act.
@@ -115,8 +116,15 @@ bool may_be_read_from_former(const ring& now, partition_id partition, const buck
     return false;
   auto know = static_cast<size_t>(std::count_if(former.begin(), former.end(), [&](node_id node) {
     const auto* m = now.find(node);
-    return epoch_of(node) >= now.since_of(partition) || (m != nullptr && m->state == member_state::gone);
+    return epoch_of(node) >= now.since_of(partition) ||
+           (m != nullptr &&
+            (m->state == member_state::gone || (planted(bug::vacated_counts_as_gone) && m->is_vacated())));
   }));
+  auto excused = static_cast<size_t>(std::count_if(former.begin(), former.end(), [&](node_id node) {
+    return epoch_of(node) < now.since_of(partition) && is_excused(now, node, bucket, bucket.beside(), former.size());
+  }));
+  if (know > 0 && know + excused == former.size())
+    return false;
   return know + bucket.beside().r < former.size() + 1;
 }
 

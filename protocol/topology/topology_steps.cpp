@@ -37,6 +37,9 @@ or_refused<ring> complete_change(const ring& now) {
   for (auto& m : after.members)
     if (m.state == member_state::joining)
       m.state = member_state::full;
+  for (const auto& row : after.former)
+    if (std::any_of(row.begin(), row.end(), [&now](node_id x) { return now.find(x)->is_vacated(); }))
+      after.last_vacating = now.epoch + 1;
   if (after.job) {
     after.job->members_before.clear();
     after.job->groups_before.clear();
@@ -45,7 +48,8 @@ or_refused<ring> complete_change(const ring& now) {
 }
 
 or_refused<ring> settle_change(const ring& now) {
-  auto nobody_leaves = std::all_of(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); });
+  auto nobody_leaves =
+      std::none_of(now.members.begin(), now.members.end(), [](const member& m) { return m.departs(); });
   if (now.joint() || (now.former.empty() && nobody_leaves))
     return refused{"settle: " + (now.joint() ? the_change(now) + " is still under way" : "no change is under way") +
                    " (allowed: after it has been completed)"};
@@ -56,7 +60,7 @@ or_refused<ring> settle_change(const ring& now) {
   after.job.reset();
   after.members.clear();
   for (const auto& m : now.members) {
-    if (m.stays())
+    if (!m.departs())
       after.members.push_back(m);
     else
       after.removed.push_back({m.id, m.name, m.directory});
@@ -78,7 +82,8 @@ or_refused<ring> cancel_change(const ring& now) {
     if (m.state == member_state::joining && !has_role(now, m.id))
       continue; // Not in `removed`: it never owned anything that others relied on.
     after.members.push_back(m);
-    after.members.back().state = m.state == member_state::joining ? member_state::leaving : member_state::full;
+    if (!m.is_vacated())
+      after.members.back().state = m.state == member_state::joining ? member_state::leaving : member_state::full;
     for (const auto& before : now.job->members_before) {
       if (before.id == m.id) { // Only what a plan may change: an address may have changed meanwhile.
         after.members.back().state = before.state; // Who was leaving then is not empty yet.

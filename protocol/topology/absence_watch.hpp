@@ -1,0 +1,53 @@
+// For how long each member has been absent, or back and fit, as one node sees it (docs/internals/sites.md). A member
+// is absent while neither this node nor any peer that it hears has contact with it.
+//
+// Invariant: absence accrues only while this node runs, hears a majority of the voters, and sees no outage of a zone.
+#pragma once
+
+#include "protocol/ring/ring.hpp"
+
+#include <chrono>
+#include <map>
+#include <set>
+
+namespace crema::protocol {
+
+struct attendance {
+  std::map<node_id, std::chrono::nanoseconds> absent_for;
+  std::map<node_id, std::chrono::nanoseconds>
+      fit_for;          ///< The members that this node hears, unless they are unfit or drained.
+  std::string outage{}; ///< The reason why no absence accrues. Empty: it does.
+};
+
+class absence_watch {
+public:
+  using time = std::chrono::nanoseconds; ///< Monotonic.
+
+  /// @param silence_max a peer counts as heard for so long after its heartbeat.
+  absence_watch(node_id self, time silence_max) : self_(self), silence_max_(silence_max) {}
+
+  /// @param reaches the members that the peer hears, from to_id_ranges().
+  void on_heartbeat(node_id from, std::vector<node_id> reaches, bool is_fit, time now) {
+    heartbeats_[from] = {std::move(reaches), is_fit, now};
+  }
+  void on_unlinked(node_id peer) { heartbeats_.erase(peer); }
+  /// Restarts the times of the members whose state or data directory has changed, as after a `cancel`.
+  void on_epoch(const ring& before, const ring& after);
+  /// To be called about once a second.
+  const attendance& update(const ring& known, bool is_fit, time now);
+
+private:
+  struct report {
+    std::vector<node_id> reaches;
+    bool is_fit = false;
+    time at{};
+  };
+
+  node_id self_;
+  time silence_max_;
+  time updated_{};
+  std::map<node_id, report> heartbeats_;
+  attendance seen_;
+};
+
+} // namespace crema::protocol

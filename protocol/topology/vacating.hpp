@@ -1,0 +1,36 @@
+// The plans by which a cluster restores the copies of an absent member, and gives that member a share again when it is
+// back (docs/internals/sites.md). Both are ordinary joint changes.
+//
+//   full ── absent for vacate_after_s ──▶ vacated ── fit for as long, and has handed over its writes ──▶ full
+#pragma once
+
+#include "protocol/topology/absence_watch.hpp"
+#include "protocol/topology/topology_plan.hpp"
+
+namespace crema::protocol {
+
+constexpr std::chrono::seconds vacate_after_min{5}, vacate_after_max{365 * 86'400};
+
+/// The ring's setting, or else that of the configuration. 0: never.
+std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configured);
+
+struct vacating_facts {
+  std::chrono::seconds after{};
+  attendance seen;
+  /// The bytes that each member can take before its disk is low. A member without an entry has no known limit.
+  std::map<node_id, uint64_t> room{};
+  std::string too_old{}; ///< Names the members whose release cannot read a vacated state.
+  planning plan{};
+};
+
+struct vacating_outlook {
+  std::optional<topology_step> step;
+  /// For each absent or vacated member: the time left, or the guard that holds.
+  std::map<node_id, std::string> notes;
+  bool is_blocked = false; ///< A member is due to be vacated, and a guard prevents it.
+};
+
+/// Invariant: a step keeps every member with its data directory, and every bucket with its numbers.
+vacating_outlook plan_vacating(const ring& now, const vacating_facts& facts);
+
+} // namespace crema::protocol
