@@ -35,6 +35,15 @@ granted here), each as successor of one that its proposer knows, and gossip spre
         min(N-W+1, N-1) other complete ones that knew this number; as one of P, by R3. (With W = 1 a lost disk may be
         the only one that had an acknowledged write; it is not lost here.)
 
+Sites and vacating (docs/internals/sites.md). A case with N = 6 has two zones with three owners each, and 6,2,2 stands for
+local quorums. A local read must return the acknowledged writes of its own zone.
+
+    S1  A copy meets owners of any zone, as many as R3 says for the smallest local majority.
+    S3  Only owners in the coordinator's zone count, in both sets of a joint write.
+    S4  In a switch to local quorums, the owners that stay meet the others too.
+    V1  A vacated owner may be alive. It keeps its copy as in R6.
+    V3  R3 and R5 do without it only if the old set promises no overlap, and another old owner takes part.
+
     python3 topology.py            # seeds of every case, then every rule is left out once and the loss must be caught
     python3 topology.py 17 3,2,2   # replay one seed of one case
 """
@@ -42,6 +51,7 @@ import os, random, sys
 from collections import namedtuple
 
 CASES = ["3,2,2", "3,1,3", "3,3,1", "5,3,3", "1,1,1", "2,1,2", "2,2,1", "1,1,1 3,2,2", "1,1,1 2,1,2 3,2,2 5,3,3", "3,2,2 3,1,3 3,3,1 2,2,1"]
+CASES += ["6,2,2", "6,2,2 6,4,4", "6,2,2 6,1,6", "3,1,1"]
 MIXED = CASES[8]
 LEAVE_OUT = {                    # what -> case that shows it, text
     "R1": ("3,2,2", "replicas serve requests of old epochs"),
@@ -64,14 +74,24 @@ LEAVE_OUT = {                    # what -> case that shows it, text
     "R8": ("3,2,2", "who lost its disk counts as complete again after one other owner"),
     "R8-number": ("3,1,3", "who lost its disk asks the register for the newest epoch, but none is decided"),
     "R8-asks": ("3,1,3", "who lost its disk goes by the epochs that others tell"),
+    "S1": ("6,2,2 6,1,6", "a copy meets only a majority of its own zone"),
+    "S3": ("6,2,2", "an owner in another zone counts"),
+    "S4": ("6,2,2 6,4,4", "owners that stay do not meet in a switch to local quorums"),
+    "V1": ("3,1,1", "a vacated owner drops its copy"),
+    "V3": ("3,1,3", "a vacated owner is left out although quorums overlap"),
 }
 HARMLESS = {                     # not caught
     "R3-kept-unless": (MIXED, "old owners that stay count as complete at once, unless N - W becomes smaller"),
     "R4-data": ("3,2,2", "old owners acknowledge a write of stable(P, former O) without taking it"),
 }
 
-Set = namedtuple("Set", "plan members r w")                   # plan: number of the epoch that first named it
+Set = namedtuple("Set", "plan members r w vacated", defaults=[""])   # plan: number of the epoch that first named it
 Epoch = namedtuple("Epoch", "kind owners other since")        # other: P of joint, or the former owners; since: when this kind began
+
+
+def zone(name): return ord(name) % 2
+def is_local(s): return len(s.members) == 6 and s.w == 2
+def overlaps(s): return is_local(s) or s.r + s.w > len(s.members)
 
 
 class Node:
@@ -92,7 +112,8 @@ class World:
         self.rng, self.without = random.Random(f"{case} {seed}"), without
         self.quorums = [tuple(map(int, q.split(","))) for q in case.split()]
         self.loss, self.calm = self.rng.choice([.05, .2, .4]), self.rng.choice([.01, .05])
-        self.names = "ABCDEFG" if max(self.quorums)[0] > 3 else "ABCDEF"
+        self.zone_of_write = {}
+        self.names = "ABCDEFGH" if max(self.quorums)[0] == 6 else "ABCDEFG" if max(self.quorums)[0] > 3 else "ABCDEF"
         self.nodes = {n: Node(n) for n in self.names}
         n, r, w = self.rng.choice(self.quorums)
         self.epochs = [Epoch("stable", Set(0, self.names[:n], r, w), None, 0)]
@@ -120,8 +141,16 @@ class World:
         stays = old.plan in node.whole and (self.without == "R3-kept" or
             self.without == "R3-kept-unless" and len(old.members) - old.w <= len(new.members) - new.w or
             self.without == "R3-kept-reads" and len(old.members) < old.w + new.r)
+        stays |= self.without == "S4" and old.plan in node.whole and is_local(new)
+        stays |= self.without == "S1" and is_local(old) and len(givers & self.counted(old, node.name)) >= 2
+        stays |= self.all_but_vacated(givers, old, new)
         if len(givers) >= need or stays or (self.without == "R3-again" and node.whole):
             node.whole.add(new.plan)
+
+    def all_but_vacated(self, nodes, old, new):
+        return bool(nodes) and set(old.members) <= nodes | set(new.vacated) and (self.without == "V3" or not overlaps(old))
+
+    def counted(self, s, at): return {m for m in s.members if not is_local(s) or zone(m) == zone(at) or self.without == "S3"}
 
     def lacks(self, name):
         node = self.nodes[name]
@@ -144,7 +173,9 @@ class World:
 
     def fence(self, name, epoch):
         """Does it know that N-R+1 of the former owners know that they are?"""
-        _, _, former, since = self.epochs[epoch]
+        _, owners, former, since = self.epochs[epoch]
+        if self.all_but_vacated({n for n in former.members if self.nodes[name].heard.get(n, -1) >= since}, former, owners):
+            return True
         def gone(n): return n in self.gone or (self.without == "R5-gone" and frozenset((name, n)) in self.cut)
         return sum(gone(n) or self.nodes[name].heard.get(n, -1) >= since for n in former.members) >= len(former.members) - former.r + 1
 
@@ -179,8 +210,9 @@ class World:
                     self.nodes[t].dots.add(dot)
                     self.taken.add(dot)
                 done.add(t)
-            if all(len(done & set(s.members)) >= s.w for s in sets):
+            if all(len(done & self.counted(s, at)) >= s.w for s in sets):
                 self.acked.add(dot)
+                self.zone_of_write[dot] = zone(at)
                 if self.rng.random() < .7: return             # the other messages are lost
 
     def read(self, at):
@@ -191,12 +223,13 @@ class World:
         for t in self.targets([asked]):
             yield
             if node.losses != losses: return
-            if self.call(at, t, epoch) and asked.plan in self.nodes[t].whole:
+            if t in self.counted(asked, at) and self.call(at, t, epoch) and asked.plan in self.nodes[t].whole:
                 got |= self.nodes[t].dots
                 answers += 1
                 if answers == asked.r: break
         if answers < asked.r: return
         self.reads += 1
+        before = {d for d in before if overlaps(asked) and (not is_local(asked) or self.zone_of_write[d] == zone(at))}
         assert before <= got, f"read of epoch {epoch} at {at} misses {sorted(before - got)[:3]}"
 
     # What goes on beside them.
@@ -236,8 +269,11 @@ class World:
         rest = [m for m in self.names if m not in kept and m not in self.gone and (m not in old.members or self.rng.random() < .3)]
         if n - len(kept) > len(rest): return None
         members = "".join(sorted(kept + self.rng.sample(rest, n - len(kept))))
-        if (members, r, w) == old[1:]: return None
-        return Set(before.plan if before and self.without == "R3-replan" else number, members, r, w)
+        if (members, r, w) == old[1:4]: return None
+        if n == 6 and sum(map(zone, members)) != 3:
+            return None
+        vacated = "".join(m for m in old.members if m not in members)
+        return Set(before.plan if before and self.without == "R3-replan" else number, members, r, w, vacated)
 
     def propose(self, at):
         """The register grants only the successor of the newest epoch, to somebody who knows that one."""
@@ -261,6 +297,9 @@ class World:
         if node.away or node.epoch < 0 or not node.dots | node.whole: return
         kind, owners, other, _ = self.epochs[node.epoch]
         if at in owners.members or (kind == "joint" and at in other.members): return
+        if self.without == "V1" and at in owners.vacated:
+            node.drop()
+
         def covers(o): return self.reach(at, o) and owners.plan in self.nodes[o].whole and node.dots <= self.nodes[o].dots
         if self.without == "R6" or all(covers(o) for o in owners.members): node.drop()
 
@@ -310,7 +349,7 @@ class World:
 
 def run(seed, case="3,2,2", without=None):
     world = World(seed, case, without)
-    for _ in range(600): world.step()
+    for _ in range(1800 if case.startswith("6") else 600): world.step()
     gone = world.taken - set().union(*(n.dots for n in world.nodes.values()))
     assert not gone, f"{sorted(gone)[:3]} are nowhere any more"
     return world
