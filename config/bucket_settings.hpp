@@ -19,6 +19,10 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader);
 nlohmann::json copies_json(uint32_t n);
 /// The `n` in a JSON object of unchecked origin; 0: it has none.
 uint32_t copies_of(const nlohmann::json& bucket);
+/// The fields n, r and w, and n_per_zone if it is set. A local quorum is "local".
+nlohmann::json quorums_json(const protocol::quorums& x);
+/// The object with those fields as they are after the running change. @param bucket as KV.TOPOLOGY SHOW gives it.
+const nlohmann::json& quorums_to_be(const nlohmann::json& bucket);
 /// The fields maxmemory and maxmemory_policy.
 nlohmann::json budget_json(uint64_t bytes, protocol::eviction_policy policy);
 /// The reverse of read_bucket_settings().

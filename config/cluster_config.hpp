@@ -152,8 +152,8 @@ struct load_result {
 /// @param file for messages only.
 load_result parse_config(std::string_view json_text, const std::string& file);
 /// What all nodes share, without the nodes, as JSON text: a node that joins is told so what it must not know from a
-/// file.
-std::string shape_of(const cluster_config& config);
+/// file. @param version that node's message version.
+std::string shape_of(const cluster_config& config, uint16_t version = message_version_newest);
 /// The reverse; checks like parse_config.
 load_result parse_shape(std::string_view json_text, const std::string& file);
 /// Reads the file, then parse_config. Files above 16 MiB are refused.

@@ -58,7 +58,7 @@ class writing {
 public:
   writing(const json& topology, const own_fields& known) : topology_(topology), known_(known) {
     for (const auto& m : list_in(topology, "members"))
-      if (auto state = text_in(m, "state"); state == "member" || state == "joining")
+      if (remains_member(m))
         members_.push_back(m);
     for (const auto& g : list_in(topology, "groups"))
       for (const auto& node : texts_in(g, "nodes"))
@@ -82,6 +82,8 @@ public:
     auto sections = known_.sections;
     if (auto secret = text_in(topology_, "secret_file"); !secret.empty() && !sections["peers"].contains("secret_file"))
       sections["peers"]["secret_file"] = secret;
+    if (auto seconds = number_in(topology_, "vacate_after_s"); seconds != 0 || sections.contains("vacate_after_s"))
+      sections["vacate_after_s"] = seconds;
     for (const auto& [name, section] : sections.items())
       result += ",\n  " + one_line(name) + ": " + one_line(section);
     return result + "\n}\n";
@@ -128,8 +130,12 @@ private:
 
   std::vector<ordered_json> buckets_now() const {
     std::vector<ordered_json> buckets;
-    for (const auto& b : list_in(topology_, "buckets"))
+    for (const auto& b : list_in(topology_, "buckets")) {
       buckets.push_back(configured_bucket(b));
+      auto is_there = [&b](const json& m) { return text_in(m, "zone") == text_in(b, "primary_zone"); };
+      if (std::none_of(members_.begin(), members_.end(), is_there)) // A file may not name a zone without nodes.
+        buckets.back().erase("primary_zone");
+    }
     return buckets;
   }
 
@@ -163,17 +169,27 @@ private:
 
 } // namespace
 
+bool remains_member(const json& member) {
+  auto state = text_in(member, "state");
+  return state == "member" || state == "joining" || state == "vacated";
+}
+
 ordered_json configured_bucket(const json& told) {
   ordered_json bucket{{"name", text_in(told, "name")}, {"db", number_in(told, "db")}, {"mode", text_in(told, "mode")}};
-  auto next = told.find("next"); // While its numbers change: those that are to be.
-  const auto& numbers = next != told.end() ? *next : told;
-  bucket["n"] = copies_json(copies_of(numbers));
+  const auto& numbers = quorums_to_be(told);
+  auto per_zone = number_in(numbers, "n_per_zone");
+  if (per_zone != 0)
+    bucket["n_per_zone"] = per_zone;
+  else
+    bucket["n"] = copies_json(copies_of(numbers));
   if (text_in(told, "mode") == std::string{"strong"}) {
     if (auto least = number_in(told, "min_in_sync");
         least != 0 && least != protocol::usual_min_in_sync(copies_of(numbers)))
       bucket["min_in_sync"] = least;
     for (const auto* field : {"transactions", "durability"})
       bucket[field] = text_in(told, field);
+    if (told.contains("primary_zone"))
+      bucket["primary_zone"] = text_in(told, "primary_zone");
     if (told.contains("ordered_pipelines"))
       bucket["ordered_pipelines"] = true;
     if (told.contains("maxmemory")) {
@@ -182,8 +198,13 @@ ordered_json configured_bucket(const json& told) {
     }
     return bucket;
   }
+  auto usual =
+      protocol::usual_quorum(protocol::mode_named(text_in(told, "mode")).value_or(bucket_mode{}), copies_of(numbers));
   for (const auto* field : {"r", "w"})
-    bucket[field] = number_in(numbers, field);
+    if (field_in(numbers, field).is_string())
+      bucket[field] = text_in(numbers, field);
+    else if (per_zone == 0 || number_in(numbers, field) != usual) // A quorum that is left out follows the zones.
+      bucket[field] = number_in(numbers, field);
   bucket["conflict"] = text_in(told, "conflict");
   bucket["sloppy"] = text_in(told, "quorum") == "sloppy";
   for (const auto* field : {"durability", "read_repair"})

@@ -18,6 +18,9 @@ struct own_fields {
 /// Takes from the tree of a configuration file what only that can know. What is known already stays as it is.
 void learn_own_fields(own_fields& known, const nlohmann::json& file);
 
+/// True unless the member is leaving or gone. @param member as KV.TOPOLOGY SHOW gives it.
+bool remains_member(const nlohmann::json& member);
+
 /// A bucket as a file has it, and as create-bucket takes it. @param told what a node tells of it.
 nlohmann::ordered_json configured_bucket(const nlohmann::json& told);
 

@@ -78,7 +78,9 @@ public:
     for (const auto& [field, value] : here.items())
       if (value != there[field] && value != unsaid[field])
         add(std::string{path}.append(".").append(field),
-            json_text(value) + " does not count: the cluster has " + json_text(there[field]), apply());
+            json_text(value) + " does not count: the cluster has " +
+                (there[field].is_null() ? "none" : json_text(there[field])),
+            apply());
   }
 
   std::vector<problem> take() { return std::move(problems_); }
@@ -114,6 +116,7 @@ std::vector<bucket_config> founding_buckets(const std::vector<bucket_config>& fi
       bucket = *now;
       if (std::exchange(bucket.n, was.n) != was.n) { // The file's numbers belong to its own n.
         bucket.r = bucket.w = protocol::usual_quorum(was.mode, was.n);
+        bucket.zones = {};
         bucket.min_in_sync = std::min(bucket.min_in_sync, was.n);
       }
       bucket.id = was.id;

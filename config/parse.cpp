@@ -1,10 +1,12 @@
 // JSON -> cluster_config: which fields there are, their types and their bounds.
 #include "config/bucket_settings.hpp"
+#include "config/first_ring.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 #include "config/rules.hpp"
 #include "config/schema.hpp"
 #include "protocol/modes/strong/leases.hpp"
+#include "protocol/ring/zone_copies.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -21,8 +23,6 @@ constexpr size_t file_bytes_max = size_t{16} * 1024 * 1024;
 constexpr size_t nodes_max = 1024;
 constexpr size_t buckets_max = 1024; // As many as there are dbs.
 constexpr uint64_t milliseconds_max = 600000;
-
-std::string check_zone(const std::string& zone) { return zone.empty() ? "" : check_name(zone); }
 
 std::string check_path(const std::string& path) {
   if (path.empty())
@@ -53,14 +53,36 @@ node_config parse_node(const json& value, const std::string& path, std::vector<p
   if (!node.name.empty())
     node.data_dir = "data/" + node.name;
   reader.string("data_dir", node.data_dir, check_path, "a path, absolute or relative to the working directory");
-  reader.string("zone", node.zone, check_zone, "0 to 64 letters, digits, '.', '_' or '-'");
+  reader.string("zone", node.zone, check_zone, zone_allowed);
   reader.integer("weight", node.weight, 1, 1000, "an integer");
   reader.string("group", node.group, check_name, name_allowed);
   reader.report_unknown();
   return node;
 }
 
-bucket_config parse_bucket(const json& value, size_t index, size_t nodes, std::vector<problem>& problems) {
+/// Where the nodes are missing or wrong, nothing is said about n: it would only repeat that.
+size_t nodes_for_copies(const std::vector<protocol::member>& members) {
+  return members.empty() ? nodes_max : members.size();
+}
+
+void resolve_numbers(const protocol::bucket_settings& given, const std::vector<protocol::member>& members,
+                     const std::string& path, bucket_config& bucket, std::vector<problem>& problems) {
+  bucket.zones = {given.n_per_zone.value_or(0), given.local_r.has_value(), given.local_w.has_value()};
+  if ((given.local_r || given.local_w) && !given.n_per_zone && !bucket.has_primaries())
+    problems.push_back({path + (given.local_r ? ".r" : ".w"), protocol::local_needs_copies_per_zone,
+                        "a number, or n_per_zone in place of n"});
+  auto n = given.n;
+  if (given.n_per_zone && members.size() > 1) {
+    bucket.n = 0; // It stays so if n_per_zone is wrong.
+    protocol::derive_zone_numbers(bucket, members);
+    n = bucket.n;
+  }
+  resolve_quorum({n, given.r, given.w}, nodes_for_copies(members), path, bucket, problems);
+  protocol::derive_zone_numbers(bucket, members);
+}
+
+bucket_config parse_bucket(const json& value, size_t index, const std::vector<protocol::member>& members,
+                           std::vector<problem>& problems) {
   bucket_config bucket;
   auto path = "buckets[" + std::to_string(index) + "]";
   object_reader reader{value, path, problems};
@@ -72,14 +94,16 @@ bucket_config parse_bucket(const json& value, size_t index, size_t nodes, std::v
   bucket.id = bucket.db;
   read_bucket_kind(reader, bucket.mode, bucket.conflict, bucket.in_one_partition);
   auto settings = read_bucket_settings(reader);
-  resolve_quorum({settings.n, settings.r, settings.w}, nodes, path, bucket, problems);
-  if (nodes > 1 && bucket.n != 0 && settings.min_in_sync > bucket.n) // A file for one node may have been one for more.
+  resolve_numbers(settings, members, path, bucket, problems);
+  // A file for one node may have been one for more.
+  if (members.size() != 1 && bucket.n != 0 && settings.min_in_sync > bucket.n)
     reader.report("min_in_sync", std::to_string(*settings.min_in_sync) + " is more than n, " + std::to_string(bucket.n),
                   "1 to " + std::to_string(bucket.n));
   bucket.set_min_in_sync(std::min(settings.min_in_sync.value_or(0), bucket.n));
   bucket.maxmemory = settings.maxmemory.value_or(0);
   bucket.maxmemory_policy = settings.maxmemory_policy.value_or(bucket.maxmemory_policy);
   bucket.ordered_pipelines = settings.ordered_pipelines.value_or(false);
+  bucket.primary_zone = settings.primary_zone.value_or("");
   bucket.sloppy = settings.sloppy.value_or(!bucket.has_sessions());
   bucket.durability = settings.durability.value_or(bucket.has_primaries() ? durability::fsync : bucket.durability);
   bucket.read_repair = settings.read_repair.value_or(bucket.read_repair);
@@ -205,6 +229,18 @@ void parse_partitions(object_reader& top, cluster_config& config) {
                "a power of two, 8 to 16384");
 }
 
+void parse_vacating(object_reader& top, cluster_config& config) {
+  const auto* given = top.any("vacate_after_s");
+  if (given == nullptr)
+    return;
+  if (auto time = parse_vacate_after(json_text(*given)))
+    config.vacate_after = *time;
+  else
+    top.report("vacate_after_s",
+               given->is_number_integer() ? json_text(*given) + " is out of range" : wrong_type(*given, "an integer"),
+               vacate_after_allowed());
+}
+
 void parse_cluster(const json& value, bool with_nodes, cluster_config& config, std::vector<problem>& problems) {
   object_reader top{value, "", problems};
   top.require("cluster", name_allowed);
@@ -215,14 +251,13 @@ void parse_cluster(const json& value, bool with_nodes, cluster_config& config, s
 
   for (const auto& node : parse_list(top, "nodes", nodes_max, problems))
     config.nodes.push_back(parse_node(node, "nodes[" + std::to_string(config.nodes.size()) + "]", problems));
-  // Where the nodes are missing or wrong, nothing is said about n: it would only repeat that.
-  auto nodes = config.nodes.empty() ? nodes_max : config.nodes.size();
+  const auto members = members_of(config);
   for (const auto& bucket : parse_list(top, "buckets", buckets_max, problems))
-    config.buckets.push_back(parse_bucket(bucket, config.buckets.size(), nodes, problems));
+    config.buckets.push_back(parse_bucket(bucket, config.buckets.size(), members, problems));
   if (!top.has("buckets")) {
     bucket_config bucket;
     bucket.name = "default";
-    resolve_quorum({}, nodes, "buckets[0]", bucket, problems);
+    resolve_numbers({}, members, "buckets[0]", bucket, problems);
     config.buckets.push_back(bucket);
   }
 
@@ -247,6 +282,7 @@ void parse_cluster(const json& value, bool with_nodes, cluster_config& config, s
   if (top.has("cluster_enabled"))
     config.cluster_enabled = is_cluster;
   top.choice<bool>("cluster_clients", config.slots_by_owner, {{"one_master", false}, {"owners", true}});
+  parse_vacating(top, config);
   top.report_unknown();
 }
 
@@ -264,6 +300,8 @@ load_result parse(std::string_view json_text, const std::string& file, bool with
   parse_cluster(*tree, with_nodes, config, result.problems);
   check_clashes(config, result.problems);
   if (result.problems.empty())
+    check_zone_settings(config, result.problems);
+  if (result.problems.empty())
     result.config = std::move(config);
   return result;
 }
@@ -274,17 +312,20 @@ load_result parse_config(std::string_view json_text, const std::string& file) { 
 
 load_result parse_shape(std::string_view json_text, const std::string& file) { return parse(json_text, file, false); }
 
-std::string shape_of(const cluster_config& config) {
+std::string shape_of(const cluster_config& config, uint16_t version) {
   auto buckets = json::array();
-  for (const auto& b : config.buckets)
+  for (auto b : config.buckets) {
+    b.zones = {}; // Without the nodes, the numbers could not be derived again. The ring has the rules.
     buckets.push_back(definition_of(b));
-  return json_text(
-      json{{"cluster", config.cluster},
-           {"partitions", config.partitions},
-           {"buckets", std::move(buckets)},
-           {"timeouts", {{"read_ms", config.read_timeout.count()}, {"write_ms", config.write_timeout.count()}}},
-           {"durability_interval_ms", config.durability_interval.count()}},
-      2);
+  }
+  json shape{{"cluster", config.cluster},
+             {"partitions", config.partitions},
+             {"buckets", std::move(buckets)},
+             {"timeouts", {{"read_ms", config.read_timeout.count()}, {"write_ms", config.write_timeout.count()}}},
+             {"durability_interval_ms", config.durability_interval.count()}};
+  if (config.vacate_after.count() != 0 && version >= first_with_sites)
+    shape["vacate_after_s"] = config.vacate_after.count();
+  return json_text(shape, 2);
 }
 
 load_result load_config(const std::string& file) {

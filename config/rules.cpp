@@ -1,7 +1,9 @@
 #include "config/rules.hpp"
 
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
+#include "protocol/topology/vacating.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -185,6 +187,17 @@ std::string check_name(const std::string& name) {
   if (name == "." || name == "..")
     return "cannot be part of a path";
   return {};
+}
+
+std::optional<std::chrono::seconds> parse_vacate_after(std::string_view text) {
+  std::chrono::seconds time{protocol::parse_whole<uint32_t>(text).value_or(UINT32_MAX)};
+  auto is_allowed = time.count() == 0 || (time >= protocol::vacate_after_min && time <= protocol::vacate_after_max);
+  return is_allowed ? std::optional{time} : std::nullopt;
+}
+
+std::string vacate_after_allowed() {
+  return "0 for never, or " + std::to_string(protocol::vacate_after_min.count()) + " to " +
+         std::to_string(protocol::vacate_after_max.count()) + " seconds";
 }
 
 std::string check_host(const std::string& host) {

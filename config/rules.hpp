@@ -14,6 +14,14 @@ namespace crema::config {
 std::string check_name(const std::string& name);
 inline const char* const name_allowed = "1 to 64 letters, digits, '.', '_' or '-'";
 
+/// The same for a zone, which may be empty.
+inline std::string check_zone(const std::string& zone) { return zone.empty() ? "" : check_name(zone); }
+inline const char* const zone_allowed = "0 to 64 letters, digits, '.', '_' or '-'";
+
+/// Reads the value of vacate_after_s. @returns nothing if it is not allowed.
+std::optional<std::chrono::seconds> parse_vacate_after(std::string_view text);
+std::string vacate_after_allowed();
+
 /// @returns what is wrong with an address to bind to, or "".
 std::string check_host(const std::string& host);
 inline const char* const host_allowed = "a host name or an IPv4 or IPv6 address, without a port";

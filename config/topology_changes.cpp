@@ -24,9 +24,6 @@ constexpr size_t shown_max = 3;
 
 // -- The rules of single values: each returns what is wrong, or "" --
 
-std::string check_zone_name(const std::string& zone) { return zone.empty() ? "" : check_name(zone); }
-const char* const zone_allowed = "0 to 64 letters, digits, '.', '_' or '-'";
-
 std::string check_directory(const std::string& text) {
   auto number = protocol::parse_whole<uint64_t>(text, 16);
   return !number || text.size() > 16 ? "is not a hexadecimal number"
@@ -65,7 +62,7 @@ protocol::new_node read_node(const json& value, const std::string& path, problem
   reader.string("host", node.host, check_host, host_allowed);
   reader.integer("peer_port", node.peer_port, 1, 65535, "a port number");
   reader.integer("resp_port", node.resp_port, 1, 65535, "a port number");
-  reader.string("zone", node.zone, check_zone_name, zone_allowed);
+  reader.string("zone", node.zone, check_zone, zone_allowed);
   reader.integer("weight", node.weight, 1, 1000, "an integer");
   reader.string("directory", directory, check_directory, "1 to 16 hexadecimal digits, not 0");
   reader.string("group", node.group, check_name, name_allowed);
@@ -101,7 +98,7 @@ void read_fields(object_reader& reader, protocol::set_weight& change) {
 void read_fields(object_reader& reader, protocol::set_zone& change) {
   required_name(reader, "name", change.name);
   reader.require("zone", zone_allowed);
-  reader.string("zone", change.zone, check_zone_name, zone_allowed);
+  reader.string("zone", change.zone, check_zone, zone_allowed);
 }
 
 void read_fields(object_reader& reader, protocol::set_group& change) {

@@ -1,6 +1,7 @@
 #include "config/topology_difference.hpp"
 
 #include "config/bucket_settings.hpp"
+#include "config/current_file.hpp"
 #include "config/loose_json.hpp"
 
 #include <fmt/format.h>
@@ -52,6 +53,10 @@ private:
     if (auto partitions = size_in(now_, "owners"); partitions != wanted_.partitions)
       return "partitions: the file says " + std::to_string(wanted_.partitions) + ", the cluster has " +
              std::to_string(partitions) + " (allowed: the number that it was created with)";
+    if (auto filed = static_cast<uint64_t>(wanted_.vacate_after.count()), seconds = number_in(now_, "vacate_after_s");
+        filed != 0 && filed != seconds)
+      result_.notes.push_back(
+          fmt::format("vacate_after_s stays {} (`CONFIG SET vacate-after-s {}` changes it)", seconds, filed));
     return {};
   }
 
@@ -65,19 +70,16 @@ private:
         result_.changes.push_back({{"join", std::move(node)}});
         continue;
       }
-      auto state = text_in(member->second, "state");
-      if (state != "member" && state != "joining")
+      if (!remains_member(member->second))
         return n.name + " is leaving the cluster: wait with `crema ctl jobs --watch`, or remove it from the file";
       if (number_in(member->second, "weight") != n.weight)
         result_.changes.push_back({{"set-weight", {{"name", n.name}, {"weight", n.weight}}}});
       if (text_in(member->second, "zone") != n.zone)
         result_.changes.push_back({{"set-zone", {{"name", n.name}, {"zone", n.zone}}}});
     }
-    for (const auto& [name, member] : members_) {
-      auto state = text_in(member, "state");
-      if (wanted_.find_node(name) == nullptr && (state == "member" || state == "joining"))
-        result_.changes.push_back({{state == "member" ? "leave" : "remove", name}});
-    }
+    for (const auto& [name, member] : members_)
+      if (wanted_.find_node(name) == nullptr && remains_member(member))
+        result_.changes.push_back({{text_in(member, "state") == "joining" ? "remove" : "leave", name}});
     return {};
   }
 
@@ -126,10 +128,12 @@ private:
         all["min_in_sync"] = b.min_in_sync_of(b.n);
       if (now.contains("ordered_pipelines"))
         all["ordered_pipelines"] = b.ordered_pipelines;
+      if (now.contains("primary_zone"))
+        all["primary_zone"] = b.primary_zone;
       if (now.contains("maxmemory"))
         all.update(budget_json(b.maxmemory, b.maxmemory_policy));
       auto differs = [&](const char* field) { return all.contains(field) && before[field] != all[field]; };
-      auto other_numbers = differs("n") || differs("r") || differs("w");
+      auto other_numbers = copies_of(quorums_to_be(now)) != b.n || differs("r") || differs("w");
       for (const auto& [field, value] : all.items())
         if (before[field] != value || (other_numbers && (value.is_number() || field == "n")))
           settings[field] = value;
@@ -141,11 +145,12 @@ private:
 
   /// As they are, or are about to be.
   static json fields_now(const json& b) {
-    auto next = b.find("next");
-    const auto& numbers = next != b.end() && next->is_object() ? *next : b;
-    return {{"n", copies_json(copies_of(numbers))},
-            {"r", number_in(numbers, "r")},
-            {"w", number_in(numbers, "w")},
+    const auto& numbers = quorums_to_be(b);
+    const auto* copies = numbers.contains("n_per_zone") ? "n_per_zone" : "n";
+    return {{copies, field_in(numbers, copies)},
+            {"r", field_in(numbers, "r")},
+            {"w", field_in(numbers, "w")},
+            {"primary_zone", text_in(b, "primary_zone")},
             {"sloppy", text_in(b, "quorum") == "sloppy"},
             {"durability", text_in(b, "durability")},
             {"read_repair", text_in(b, "read_repair")},

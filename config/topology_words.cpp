@@ -90,6 +90,8 @@ std::optional<json> bucket_of(const arguments& words) {
     auto value = words[i].substr(equals + 1);
     auto number = number_of(value);
     bucket[field] = number ? json(*number) : value == "true" || value == "false" ? json(value == "true") : json(value);
+    if (field == "primary_zone") // A zone may be called 1.
+      bucket[field] = value;
   }
   return bucket;
 }

@@ -109,6 +109,7 @@ options make_options(const config::cluster_config& cluster, const config::node_c
   opts.sentinel_port = {self.listening().sentinel_port, self.sentinel_port, self.sentinel_is_optional};
   opts.suspect_after = cluster.peers.suspect_after;
   opts.cluster_enabled = cluster.cluster_enabled.value_or(true);
+  opts.vacate_after_s = cluster.vacate_after.count();
   opts.slots_by_owner = cluster.slots_by_owner;
   opts.http = {self.http_host, self.http_port};
   opts.http_names = cluster.http.names;

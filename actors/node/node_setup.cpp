@@ -2,47 +2,17 @@
 
 #include "actors/interfaces.hpp"
 #include "base/bytes.hpp"
-#include "protocol/ring/claim_groups.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 
 #include <fmt/format.h>
 #include <xxhash.h>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 
 namespace crema {
 
-std::vector<protocol::member> members_of(const config::cluster_config& config) {
-  std::vector<protocol::member> members;
-  for (const auto& n : config.nodes)
-    members.push_back({node_id{}, n.name, n.host, n.zone, n.weight, n.peer_port, n.resp_port});
-  std::sort(members.begin(), members.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
-  for (size_t i = 0; i < members.size(); ++i)
-    members[i].id = static_cast<node_id>(i);
-  return members;
-}
-
 namespace {
-
-void take_buckets(protocol::ring& ring, const config::cluster_config& config) {
-  ring.buckets = config.buckets;
-  std::sort(ring.buckets.begin(), ring.buckets.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
-}
-
-std::vector<protocol::replica_group> groups_of(const config::cluster_config& config,
-                                               const std::vector<protocol::member>& members) {
-  std::map<std::string, protocol::replica_group> groups;
-  for (const auto& m : members) // By id.
-    if (const auto& group = config.find_node(m.name)->group; !group.empty())
-      groups.try_emplace(group, protocol::replica_group{group, {}}).first->second.nodes.push_back(m.id);
-  std::vector<protocol::replica_group> result;
-  result.reserve(groups.size());
-  for (auto& [name, group] : groups)
-    result.push_back(std::move(group));
-  return result;
-}
 
 size_t fewest_owners(const protocol::ring& ring) {
   return std::min_element(ring.owners.begin(), ring.owners.end(),
@@ -119,22 +89,6 @@ ring_result with_origin(storage::store& store, const config::cluster_config& con
 
 } // namespace
 
-protocol::ring claim_ring(const config::cluster_config& config) {
-  protocol::ring ring;
-  ring.epoch = 1;
-  ring.members = members_of(config);
-  uint32_t n = 1;
-  for (const auto& b : config.buckets)
-    n = std::max(n, b.n);
-  ring.groups = groups_of(config, ring.members);
-  ring.owners = ring.groups.empty() ? protocol::claim({}, ring.members, config.partitions, n)
-                                    : protocol::claim_groups({}, ring.members, ring.groups, config.partitions);
-  ring.since.assign(ring.owners.size(), ring.epoch);
-  ring.next_id = static_cast<uint32_t>(ring.members.size());
-  take_buckets(ring, config);
-  return ring;
-}
-
 ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config, uint64_t new_origin) {
   auto agreed = load_ring_record(store);
   if (!agreed.error.empty())
@@ -153,8 +107,9 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
   auto ring = protocol::decode_ring(*stored.object);
   if (!ring)
     return {nullptr, "the stored ring does not decode"};
+  config::take_buckets(*ring, config);
   auto owners = fewest_owners(*ring);
-  for (const auto& b : config.buckets)
+  for (const auto& b : ring->buckets)
     if (b.least_copies() > owners)
       return {
           nullptr,
@@ -163,7 +118,7 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
                       b.name, b.least_copies(), owners, owners),
           true};
   // Addresses may change (a node moves); names, zones, weights and partitions were checked with the directory.
-  auto now = members_of(config);
+  auto now = config::members_of(config);
   for (auto& m : ring->members)
     for (const auto& c : now)
       if (c.name == m.name) {
@@ -171,7 +126,6 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
         m.peer_port = c.peer_port;
         m.resp_port = c.resp_port;
       }
-  take_buckets(*ring, config);
   return with_origin(store, config, new_origin, {std::make_shared<protocol::ring>(std::move(*ring)), {}});
 }
 

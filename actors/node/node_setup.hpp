@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/node_env.hpp"
+#include "config/first_ring.hpp"
 #include "storage/store.hpp"
 
 #include <memory>
@@ -9,11 +10,7 @@
 
 namespace crema {
 
-/// The members a configuration describes. Ids follow the order of the names, so that every host numbers alike.
-std::vector<protocol::member> members_of(const config::cluster_config& config);
-
-/// The ring that a fresh cluster starts with: epoch 1, dealt out for the largest N of any bucket.
-protocol::ring claim_ring(const config::cluster_config& config);
+using config::claim_ring;
 
 /// The persisted ring, or, in a new store, claim_ring(), persisted now. A later version of crema may deal partitions
 /// out differently; what is on disk stays where it is.

@@ -77,13 +77,13 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
       {"name", b.name},
       {"db", b.db},
       {"mode", protocol::word_of(b.mode)},
-      {"n", config::copies_json(b.n)},
-      {"r", b.r},
-      {"w", b.w},
       {"conflict", protocol::word_of(b.conflict)},
       {"quorum", b.sloppy ? "sloppy" : "strict"},
       {"durability", b.durability == durability::fsync ? "fsync" : "interval"},
       {"read_repair", b.read_repair == protocol::read_repair::foreground ? "foreground" : "background"}};
+  result.update(config::quorums_json(b.present()));
+  if (!b.primary_zone.empty())
+    result["primary_zone"] = b.primary_zone;
   if (b.has_primaries()) {
     result["transactions"] = config::transactions_of(b);
     if (auto least = b.min_in_sync_of(joint ? b.beside().n : b.n); least != 0)
@@ -94,7 +94,7 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
   if (b.has_eviction_settings())
     result.update(config::budget_json(b.maxmemory, b.maxmemory_policy));
   if (b.other && joint)
-    result["next"] = {{"n", config::copies_json(b.other->n)}, {"r", b.other->r}, {"w", b.other->w}};
+    result["next"] = config::quorums_json(*b.other);
   return result;
 }
 

@@ -1,11 +1,12 @@
 #include "apps/backup/restore_plan.hpp"
 
+#include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "config/bucket_settings.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
-#include "protocol/ring/bucket.hpp"
+#include "protocol/ring/zone_copies.hpp"
 
 #include <fmt/format.h>
 
@@ -48,6 +49,31 @@ std::string fit_copies(json& settings, uint64_t nodes_before, uint64_t nodes, bo
                      nodes == 1 ? "node" : "nodes");
 }
 
+/// Keeps n_per_zone, unless the zones do not allow it, or a single zone would get fewer copies than usual.
+/// @returns the notes for the operator.
+std::vector<std::string> fit_copies_per_zone(json& settings, const std::vector<protocol::member>& members,
+                                             uint64_t nodes) {
+  protocol::bucket b;
+  b.zones.n_per_zone = static_cast<uint32_t>(number_in(settings, "n_per_zone"));
+  protocol::derive_zone_numbers(b, members);
+  auto obstacle = protocol::obstacle_in_zones(b.zones.n_per_zone, members);
+  auto usual = std::min(usual_copies, nodes);
+  if (obstacle || (b.n < usual && protocol::copies_by_zone(1, members).size() == 1)) {
+    for (const auto* field : {"n_per_zone", "r", "w", "min_in_sync"})
+      settings.erase(field);
+    settings["n"] = usual;
+    return {fmt::format("n = {} with the usual quorums, as n_per_zone {}", usual,
+                        obstacle ? obstacle->what : "would keep fewer copies in this cluster's only zone")};
+  }
+  std::vector<std::string> notes;
+  for (const auto* field : {"r", "w", "min_in_sync"})
+    if (number_in(settings, field) > b.n) {
+      settings[field] = b.n;
+      notes.push_back(fmt::format("{} = {}, as the zones keep no more copies", field, b.n));
+    }
+  return notes;
+}
+
 /// "n is 1 and was 3"
 std::string differences(const json& saved, const json& now) {
   std::string text;
@@ -66,10 +92,23 @@ uint64_t count_nodes(const json& topology) {
   return std::max<uint64_t>(count, 1);
 }
 
+/// The members that remain, with their names and zones.
+std::vector<protocol::member> members_with_zones(const json& topology) {
+  std::vector<protocol::member> members;
+  for (const auto& m : list_in(topology, "members"))
+    if (config::remains_member(m)) {
+      members.push_back({node_id{}, text_in(m, "name"), "", text_in(m, "zone")});
+      if (text_in(m, "state") == "vacated")
+        members.back().state = protocol::member_state::vacated;
+    }
+  return members;
+}
+
 class planning {
 public:
   planning(const backup_point& point, const json& topology)
-      : point_(point), nodes_(count_nodes(topology)), has_groups_(config::size_in(topology, "groups") > 0) {
+      : point_(point), members_(members_with_zones(topology)), nodes_(count_nodes(topology)),
+        has_groups_(config::size_in(topology, "groups") > 0) {
     for (const auto& b : list_in(topology, "buckets")) {
       there_.push_back({config::configured_bucket(b), false, 0, 0, {}});
       if (b.contains("shared_budget")) // A backup lists it among the settings of each db.
@@ -104,6 +143,20 @@ private:
                        [db](const auto& b) { return number_in(b.settings, "db") == db; });
   }
 
+  /// @returns the note for the operator.
+  std::string fit_to_cluster(json& settings) const {
+    std::vector<std::string> notes;
+    if (settings.contains("n_per_zone"))
+      notes = fit_copies_per_zone(settings, members_, nodes_);
+    else if (auto note = fit_copies(settings, point_.nodes, nodes_, has_groups_); !note.empty())
+      notes.push_back(std::move(note));
+    if (auto zone = text_in(settings, "primary_zone"); !zone.empty() && !protocol::has_zone(members_, zone)) {
+      settings.erase("primary_zone");
+      notes.push_back("no primary_zone, as the cluster has no zone " + config::quoted(zone));
+    }
+    return joined(notes, "; ");
+  }
+
   void create(const saved_bucket& saved, const std::string& name, std::optional<uint16_t> wanted_db) {
     auto settings = saved.settings;
     settings["name"] = name;
@@ -114,7 +167,7 @@ private:
       for (uint64_t tried = 0; tried <= protocol::db_max && (is_in_backup(db) || !dbs_.insert(db).second); ++tried)
         db = db == protocol::db_max ? 0 : db + 1;
     }
-    auto note = fit_copies(settings, point_.nodes, nodes_, has_groups_);
+    auto note = fit_to_cluster(settings);
     if (db != number_in(settings, "db") && name == saved.name())
       note += fmt::format("{}db {} instead of {}, which is that of another bucket", note.empty() ? "" : "; ", db,
                           number_in(settings, "db"));
@@ -123,6 +176,7 @@ private:
   }
 
   const backup_point& point_;
+  std::vector<protocol::member> members_;
   uint64_t nodes_;
   bool has_groups_;
   std::vector<saved_bucket> there_;

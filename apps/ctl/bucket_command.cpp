@@ -4,6 +4,7 @@
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
 #include "base/text.hpp"
+#include "config/bucket_settings.hpp"
 #include "config/topology_changes.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
@@ -19,7 +20,7 @@ namespace crema::cli {
 namespace {
 
 std::string numbers_of(const nlohmann::json& x) {
-  return fmt::format("{} {} {}", harmless(text_in(x, "n")), number_in(x, "r"), number_in(x, "w"));
+  return harmless(fmt::format("{} {} {}", text_in(x, "n"), text_in(x, "r"), text_in(x, "w")));
 }
 
 /// Of a bucket with primaries only the number of copies says something.
@@ -30,21 +31,31 @@ std::string text_if(bool quorums, const nlohmann::json& bucket, const char* fiel
 /// Scripts read the columns by position, so a new column goes last.
 std::string format_buckets(const nlohmann::json& topology) {
   constexpr auto row = "{:<20} {:>4}  {:<8} {:<10} {:<9} {:<10} {:<7} {:<11}  {}\n";
-  auto text =
-      fmt::format(row, "bucket", "db", "mode", "n r w", "conflict", "durability", "quorum", "read repair", "kind");
+  size_t width = 0;
+  for (const auto& b : list_in(topology, "buckets"))
+    width = std::max(width, numbers_of(b).size());
+  auto padded = [width](const std::string& numbers) { return fmt::format("{:<{}}", numbers, width); };
+  auto text = fmt::format(row, "bucket", "db", "mode", padded("n r w"), "conflict", "durability", "quorum",
+                          "read repair", "kind");
   for (const auto& b : list_in(topology, "buckets")) {
     auto becomes = field_in(b, "next").is_object() ? " -> " + numbers_of(b["next"]) : std::string();
     auto quorums = b.find("transactions") == b.end();
     text += fmt::format(row, harmless(text_in(b, "name")), number_in(b, "db"), text_in(b, "mode"),
-                        quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n")), text_if(quorums, b, "conflict"),
-                        text_in(b, "durability"), text_if(quorums, b, "quorum"), text_if(quorums, b, "read_repair"),
+                        padded(quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n"))),
+                        text_if(quorums, b, "conflict"), text_in(b, "durability"), text_if(quorums, b, "quorum"),
+                        text_if(quorums, b, "read_repair"),
                         text_in(b, "transactions") == "bucket" ? "one-partition" : "sharded");
   }
-  for (const auto& b : list_in(topology, "buckets"))
+  for (const auto& b : list_in(topology, "buckets")) {
+    if (auto copies = number_in(config::quorums_to_be(b), "n_per_zone"); copies > 0)
+      text += fmt::format("{}: n_per_zone {}\n", harmless(text_in(b, "name")), copies);
+    if (auto zone = text_in(b, "primary_zone"); !zone.empty())
+      text += fmt::format("{}: primary_zone {}\n", harmless(text_in(b, "name")), harmless(zone));
     if (auto bytes = number_in(b, "maxmemory"); bytes > 0)
       text += harmless(fmt::format("{}: maxmemory {}, {}", text_in(b, "name"), protocol::bytes_in_words(bytes),
                                    text_in(b, "maxmemory_policy"))) +
               "\n";
+  }
   return text;
 }
 
@@ -146,11 +157,12 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->footer(
       "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "
       "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions,\n"
-      "ordered_pipelines, maxmemory and maxmemory_policy.\n"
+      "primary_zone, ordered_pipelines, maxmemory and maxmemory_policy.\n"
       "set keeps omitted fields. create defaults to n=3 (at most the number of nodes), r and w a majority of n\n(1 in "
       "a causal bucket), and the lowest free db. Default values of r and w follow n. Changing n adds or\nremoves "
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"
       "n=group keeps a copy on every node of a partition's replica group, in a causal or strong bucket.\n"
+      "n_per_zone=K in place of n keeps K copies in each zone, and allows r=local and w=local.\n"
       "Examples:\n"
       "  crema ctl bucket create carts conflict=siblings\n"
       "  crema ctl bucket create feed mode=causal\n"

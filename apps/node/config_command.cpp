@@ -3,13 +3,16 @@
 #include "apps/commands.hpp"
 #include "apps/node/start_checks.hpp"
 #include "apps/serve/serve_config.hpp"
+#include "config/first_ring.hpp"
 #include "config/peer_secret.hpp"
 #include "config/tls/credentials.hpp"
+#include "protocol/topology/zone_risks.hpp"
 #include "storage/files.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 
@@ -32,6 +35,12 @@ std::vector<config::problem> check_certificate(const config::cluster_config& con
   if (!found.warning.empty())
     std::cerr << "crema: " << found.warning << "\n";
   return found.problems;
+}
+
+void warn_of_zone_losses(const config::cluster_config& config) {
+  if (std::any_of(config.nodes.begin(), config.nodes.end(), [](const auto& node) { return !node.zone.empty(); }))
+    for (const auto& risk : protocol::zone_risks(config::claim_ring(config)))
+      std::cout << fmt::format("{}: warning: {}\n", config.file, risk);
 }
 
 int check_cluster_file(const config_options& options) {
@@ -57,6 +66,7 @@ int check_cluster_file(const config_options& options) {
   }
   std::cout << fmt::format("{}: ok: cluster \"{}\", {} nodes, {} buckets, {} partitions\n", config->file,
                            config->cluster, config->nodes.size(), config->buckets.size(), config->partitions);
+  warn_of_zone_losses(*config);
   return exit_ok;
 }
 

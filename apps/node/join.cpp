@@ -40,6 +40,8 @@ std::string take_shape(config::cluster_config& config, const std::string& shape,
   config.read_timeout = parsed.config->read_timeout;
   config.write_timeout = parsed.config->write_timeout;
   config.durability_interval = parsed.config->durability_interval;
+  if (config.vacate_after.count() == 0)
+    config.vacate_after = parsed.config->vacate_after;
   return {};
 }
 

@@ -49,6 +49,10 @@ struct child_node {
       words.insert(words.end(), {"--protected-mode", *options.protected_mode ? "yes" : "no"});
     if (options.cluster_enabled)
       words.insert(words.end(), {"--cluster-enabled", *options.cluster_enabled ? "yes" : "no"});
+    if (!options.zone.empty())
+      words.insert(words.end(), {"--zone", options.zone});
+    if (options.vacate_after)
+      words.insert(words.end(), {"--vacate-after-s", std::to_string(options.vacate_after->count())});
     if (!options.config_file.empty())
       words.insert(words.end(), {"--config", options.config_file});
     if (!options.recovery_file.empty())

@@ -273,8 +273,14 @@ result<serve_options> read_options(given_options given) {
   x.recovery_file = given.text("recovery-password-file");
   x.check_only = given.check_only;
   x.name = given.text("name");
-  if (auto why = config::check_name(x.name); given.has("name") && !why.empty())
-    return given.wrong("name", fmt::format("{} {} (allowed: {})", config::quoted(x.name), why, config::name_allowed));
+  x.zone = given.text("zone");
+  for (const auto* name : {"name", "zone"})
+    if (auto why = config::check_name(given.text(name)); given.has(name) && !why.empty())
+      return given.wrong(
+          name, fmt::format("{} {} (allowed: {})", config::quoted(given.text(name)), why, config::name_allowed));
+  x.vacate_after = config::parse_vacate_after(given.text("vacate-after-s"));
+  if (given.has("vacate-after-s") && !x.vacate_after)
+    return given.wrong("vacate-after-s", "must be " + config::vacate_after_allowed());
   CREMA_TRY(x.protected_mode, given.yes_or_no("protected-mode"));
   CREMA_TRY(x.cluster_enabled, given.yes_or_no("cluster-enabled"));
   CREMA_TRY(auto sharded, given.yes_or_no("sharded"));
@@ -330,6 +336,8 @@ void add_serve_command(CLI::App& app, action& chosen) {
       *command, "sharded",
       "Found a cluster that spreads each db over all nodes, so that each further node adds disk and throughput");
   add("name", "NAME", "The name of this node, read at its first start (default: HOST-PORT as advertised)");
+  add("zone", "NAME", "The rack or site of this node, read at its first start. Copies go to different zones");
+  add("vacate-after-s", "SECONDS", "Copy the data of a node that is absent so long to the others (default: 0, never)");
   add("peer-port", "PORT", "The port for other nodes (default: --port plus 10111, so 16490)");
   add("sentinel-port", "PORT", "The port for Sentinel clients, or 0 (default: --port plus 20000, if that is free)");
   add("http-port", "PORT", "The port for HTTP (default: --port plus 2011, so 8390)");

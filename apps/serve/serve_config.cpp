@@ -123,7 +123,9 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
 
   if (auto& tls = parsed.config->tls)
     tls->certificate_names_user = options.redis.certificate_names_user.value_or(true);
+  parsed.config->vacate_after = options.vacate_after.value_or(parsed.config->vacate_after);
   auto& node = parsed.config->nodes.front();
+  node.zone = options.zone;
   node.resp_port = advertised.port;
   node.peer_port = options.peer_port.value_or(peer_port_for(advertised.port));
   node.listen_host = joined(options.bind, " ");

@@ -24,6 +24,8 @@ given_settings settings_in(const serve_options& options, const config::cluster_c
   given_settings given{redis.cluster, redis.users, redis.user_rules, options.password};
   if (config.cluster_enabled)
     given.settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
+  if (options.vacate_after || config.vacate_after.count() != 0)
+    given.settings[protocol::setting::vacate_after] = std::to_string(config.vacate_after.count());
   if (!redis.disabled.names.empty())
     given.settings[disabled_commands_setting] =
         joined(redis.disabled.names, " ", [](const auto& x) { return to_upper(x); });
@@ -135,6 +137,10 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
   if (!options_.redis.serves_tcp && ring.members.size() > 1)
     return fail(cluster_needs_port);
   settings_ = std::make_unique<settings_merge>(settings_in(options_, config_), record, ring);
+  if (const auto* known = ring.find(me().name); known != nullptr && !me().zone.empty() && known->zone != me().zone)
+    log_->warn("--zone is read only at the first start, so this node is not in zone {0}. To move it: crema ctl plan "
+               "set-zone {1} {0}",
+               me().zone, me().name);
   if (options_.sharded &&
       std::none_of(ring.buckets.begin(), ring.buckets.end(), std::mem_fn(&protocol::bucket::is_sharded))) {
     constexpr const char* why = "--sharded: this cluster was founded without it, and its dbs cannot be split. Leave "

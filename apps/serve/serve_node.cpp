@@ -190,7 +190,9 @@ result<int> start_and_run(const serve_options& options) {
   start.acl_file = options.redis.acl_file;
   if (directory.record.joins)
     start.join.emplace();
-  auto code = run_node(config, config.nodes.front().name, start);
+  auto of_node = config;
+  of_node.vacate_after = {}; // The hooks store it in the ring, and only that value counts.
+  auto code = run_node(of_node, config.nodes.front().name, start);
   if (!other.is_found())
     return code;
   CREMA_CHECK(other.rejoin_if_empty());

@@ -4,6 +4,7 @@
 #include "apps/serve/redis/redis_settings.hpp"
 #include "config/address.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -37,11 +38,13 @@ struct serve_options {
   uint16_t founders = 0;                   ///< Not 0: --nodes with --join. Every address of a name is a node then.
   std::vector<std::string> overruled_dirs; ///< The directories in redis.conf and CREMA_DIR. `dir` may be another.
   std::string dir;
-  std::string password; ///< Empty: not given. The same holds for the next three.
+  std::string password; ///< Empty: not given. The same holds for the next four.
   std::string secret;   ///< As in a secret file: one per line.
   std::string name;
+  std::string zone;
   std::string config_file;
   std::optional<bool> protected_mode, cluster_enabled;
+  std::optional<std::chrono::seconds> vacate_after;
   std::string recovery_file;
   bool sharded = false;     ///< A new cluster spreads each db over all nodes.
   bool check_only = false;  ///< Run the checks of a start, and write nothing.

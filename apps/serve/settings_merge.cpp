@@ -60,11 +60,17 @@ texts_by_setting values_in_ring(const protocol::ring& ring) {
   namespace setting = protocol::setting;
   texts_by_setting values{{password_line, joined(default_user_in(ring.users).passwords, " ")}};
   for (const auto* name : {setting::maxmemory, setting::maxmemory_policy, setting::events, setting::busy_after,
-                           setting::cluster_enabled, disabled_commands_setting})
+                           setting::cluster_enabled, setting::vacate_after, disabled_commands_setting})
     values[name] = ring.settings.text_of(name);
   for (const auto& [user, words] : ring.users)
     values[line_of_user(user)] = words;
   return values;
+}
+
+/// Two settings are stored even at their defaults, so that they override the file of a cluster.
+bool means_default(const std::string& name, const std::string& value) {
+  return value.empty() || (name == protocol::setting::cluster_enabled && value == "yes") ||
+         (name == protocol::setting::vacate_after && value == "0");
 }
 
 std::string warning_of_other_value(const std::string& name, const std::string& given, const std::string& stored) {
@@ -279,7 +285,7 @@ texts_by_setting settings_merge::differences_from(const protocol::ring& ring) co
     if (name == password_line && !given.empty() && split(stored).size() > 1)
       warnings[name] = "the user default has more passwords in the cluster than this node's requirepass. `CONFIG SET "
                        "requirepass` leaves only one";
-    if (name == protocol::setting::cluster_enabled ? (given == "no") == (stored == "no") : line_means(name, stored))
+    if ((means_default(name, given) && means_default(name, stored)) || line_means(name, stored))
       continue;
     if (name == disabled_commands_setting)
       warnings[name] = warning_of_disabled_commands(given, stored);

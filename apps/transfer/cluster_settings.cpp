@@ -24,7 +24,7 @@ result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& 
 
 std::string default_of(const std::string& name) {
   constexpr protocol::script_times usual;
-  if (name == protocol::setting::maxmemory)
+  if (name == protocol::setting::maxmemory || name == protocol::setting::vacate_after)
     return "0";
   if (name == protocol::setting::maxmemory_policy)
     return protocol::word_of(protocol::eviction_policy::noeviction);
@@ -160,8 +160,8 @@ std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings
     notes.push_back(std::string{events_setting} + " is not in this backup: " + events.error().text);
   if (!events) // The user may not call CONFIG GET.
     return notes;
-  for (const std::string name :
-       {protocol::setting::busy_after, protocol::setting::cpu_limit, protocol::setting::cluster_enabled}) {
+  for (const std::string name : {protocol::setting::busy_after, protocol::setting::cpu_limit,
+                                 protocol::setting::cluster_enabled, protocol::setting::vacate_after}) {
     if (auto value = read_setting(nodes, name); !value)
       notes.push_back(name + " is not in this backup: " + value.error().text);
     else if (!value->empty())

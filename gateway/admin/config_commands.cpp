@@ -4,6 +4,7 @@
 #include "base/types.hpp"
 #include "base/whole_number.hpp"
 #include "base/work_limit.hpp"
+#include "config/rules.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -102,20 +103,43 @@ parameter cluster_time(const script_time& x, const call& c, protocol::setting_ch
           }};
 }
 
-parameter cluster_support(const call& c, protocol::setting_changes& wanted) {
-  constexpr auto name = protocol::setting::cluster_enabled;
-  std::string present = c.env.cluster_enabled() ? "yes" : "no";
-  return {name, present, [&c, &wanted, present](std::string_view text) -> std::optional<std::string> {
-            auto value = to_lower(text.substr(0, 16));
-            if (value != "yes" && value != "no")
-              return "argument must be 'yes' or 'no'";
+result<std::string> canonical_yes_or_no(std::string_view text) {
+  if (iequals(text, "yes") || iequals(text, "no"))
+    return to_lower(text);
+  return fail("argument must be 'yes' or 'no'");
+}
+
+result<std::string> canonical_vacate_after(std::string_view text) {
+  if (auto time = config::parse_vacate_after(text))
+    return std::to_string(time->count());
+  return fail("argument must be " + config::vacate_after_allowed());
+}
+
+/// A setting of the ring that overrides a field of the configuration, and so is stored even at its default.
+struct file_override {
+  const char* name;
+  uint16_t first_version;
+  result<std::string> (*canonical)(std::string_view);
+};
+constexpr file_override cluster_support{protocol::setting::cluster_enabled, first_with_single_server,
+                                        canonical_yes_or_no};
+constexpr file_override vacating_time{protocol::setting::vacate_after, first_with_sites, canonical_vacate_after};
+
+parameter overriding(const file_override& x, const std::string& configured, const call& c,
+                     protocol::setting_changes& wanted) {
+  auto stored = c.env.setting(x.name);
+  auto present = stored.empty() ? configured : stored;
+  return {x.name, present, [&x, &c, &wanted, present](std::string_view text) -> std::optional<std::string> {
+            auto value = x.canonical(text);
+            if (!value)
+              return value.error().text;
             const auto* obstacle = c.in_exec ? not_in_exec
-                                   : c.env.facts().all_speak(first_with_single_server)
+                                   : c.env.facts().all_speak(x.first_version)
                                        ? nullptr
                                        : "a member runs an older release, which would ignore it: finish the upgrade";
             if (obstacle == nullptr)
-              wanted[name] = std::move(value);
-            else if (value != present)
+              wanted[x.name] = std::move(*value);
+            else if (*value != present)
               return obstacle;
             return std::nullopt;
           }};
@@ -218,7 +242,8 @@ std::vector<parameter> parameters(const call& c, protocol::setting_changes& want
           {"timeout", "0"},
           {"tcp-keepalive", "300"},
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},
-          cluster_support(c, wanted),
+          overriding(cluster_support, opts.cluster_enabled ? "yes" : "no", c, wanted),
+          overriding(vacating_time, std::to_string(opts.vacate_after_s), c, wanted),
           {"io-threads", std::to_string(opts.threads)},
           {protocol::setting::events, env.setting(protocol::setting::events)},
           cluster_time(script_time_parameters[0], c, wanted),

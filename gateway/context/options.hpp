@@ -118,6 +118,7 @@ struct options {
   std::string cursor_file;            ///< The file of the cursor_journal; may be empty.
   std::string recovery_password;      ///< Not empty: of acl::user_table::recovery_name.
   bool cluster_enabled = true;        ///< Counts while the ring lacks that setting.
+  int64_t vacate_after_s = 0;         ///< Likewise.
   bool slots_by_owner = false;        ///< As in the configuration.
   uint32_t partitions = 256;          ///< Contexts are bound to a partition.
   cluster_view cluster_now;           ///< At the start.

@@ -1,5 +1,7 @@
 #include "protocol/ring/bucket.hpp"
 
+#include "protocol/planted.hpp"
+
 namespace crema::protocol {
 
 const char* word_of(bucket_mode mode) {
@@ -25,6 +27,21 @@ std::string copies_in_words(uint32_t n) { return n == whole_group ? "group" : st
 
 const char* word_of(conflict_rule rule) {
   return rule == conflict_rule::lww ? "lww" : rule == conflict_rule::siblings ? "siblings" : "crdt";
+}
+
+void bucket::set_copies(uint32_t count) {
+  for (auto* quorum : {&r, &w})
+    if (*quorum == usual_quorum(mode, n))
+      *quorum = usual_quorum(mode, count);
+  n = count;
+}
+
+bool bucket::owners_must_meet() const {
+  if (!other)
+    return false;
+  if (counts_per_zone() && !planted(bug::local_without_meeting))
+    return true;
+  return other->n == whole_group ? w < other->w : n - w > other->n - other->w;
 }
 
 } // namespace crema::protocol

@@ -96,9 +96,9 @@ struct bucket {
   std::string primary_zone{}; ///< Strong: the zone of the primaries, where possible. Empty: that of the clients.
 
   bool is_sharded() const { return has_primaries() && !in_one_partition; }
-  bool has_zone_settings() const {
-    return zones.n_per_zone != 0 || beside().zones.n_per_zone != 0 || !primary_zone.empty();
-  }
+  /// True if it has n_per_zone in either of the ring's tables.
+  bool counts_per_zone() const { return zones.n_per_zone != 0 || beside().zones.n_per_zone != 0; }
+  bool has_zone_settings() const { return counts_per_zone() || !primary_zone.empty(); }
   bool has_eviction_settings() const { return maxmemory != 0 || maxmemory_policy != eviction_policy::noeviction; }
   uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
   /// The usual value is not stored: it then follows n, and older releases can read the ring.
@@ -121,11 +121,11 @@ struct bucket {
     w = x.w;
     zones = x.zones;
   }
-  /// While joint: more owners may lack a write than the numbers to be allow, so that those that stay have to meet the
-  /// others as well (docs/internals/membership.md, rule R3).
-  bool owners_must_meet() const {
-    return other && (other->n == whole_group ? w < other->w : n - w > other->n - other->w);
-  }
+  /// Sets n. r and w follow it if they have their usual values.
+  void set_copies(uint32_t count);
+  /// While joint: the owners that stay have to meet the others as well (docs/internals/membership.md, rule R3). Either
+  /// more owners may lack a write than the new numbers allow, or an earlier quorum may miss the majority of a zone.
+  bool owners_must_meet() const;
 
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,

@@ -73,10 +73,12 @@ struct replica_group {
 
 /// What is being done to the members, as an operator asked for it.
 struct topology_job {
-  uint64_t id = 0;                      ///< The epoch that began it.
-  std::vector<std::string> changes;     ///< In words: "join n4", ...
-  bool paused = false;                  ///< Nothing is moved meanwhile.
-  std::vector<member> members_before{}; ///< While joint: what to go back to if it is cancelled.
+  uint64_t id = 0;                  ///< The epoch that began it.
+  std::vector<std::string> changes; ///< In words: "join n4", ...
+  bool paused = false;              ///< Nothing is moved meanwhile.
+  /// While joint: what to go back to if it is cancelled. With n_per_zone it also gives the zones of the old owners, and
+  /// so stays until the change has settled.
+  std::vector<member> members_before{};
   std::vector<replica_group> groups_before{};
   friend bool operator==(const topology_job& a, const topology_job& b) {
     return std::tie(a.id, a.changes, a.paused, a.members_before, a.groups_before) ==

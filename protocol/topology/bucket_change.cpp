@@ -13,8 +13,15 @@ std::string to_words(const bucket_settings& x) {
   };
   if (x.n)
     add("n " + copies_in_words(*x.n));
+  number("n_per_zone", x.n_per_zone);
   number("r", x.r);
+  if (x.local_r.value_or(false))
+    add("r local");
   number("w", x.w);
+  if (x.local_w.value_or(false))
+    add("w local");
+  if (x.primary_zone)
+    add(x.primary_zone->empty() ? "no primary_zone" : "primary_zone " + *x.primary_zone);
   number("min_in_sync", x.min_in_sync);
   if (x.maxmemory)
     add("maxmemory " + std::to_string(*x.maxmemory));

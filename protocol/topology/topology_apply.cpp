@@ -1,5 +1,7 @@
 // The changes, one by one (topology_draft.hpp).
 #include "base/text.hpp"
+#include "protocol/ring/zone_copies.hpp"
+#include "protocol/topology/bucket_draft.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -28,14 +30,13 @@ public:
   }
 
   or_refused<topology_draft> run(const std::vector<topology_change>& changes) {
-    auto brings_a_node = [](const topology_change& c) {
-      return std::holds_alternative<join_node>(c) || std::holds_alternative<replace_node>(c);
-    };
-    for (bool first : {true, false}) // Who comes first: the others may name them.
-      for (const auto& c : changes)
-        if (brings_a_node(c) == first)
-          if (auto why = std::visit([this](const auto& change) { return apply(change); }, c); !why.empty())
-            return refused{why};
+    for (auto step : {stage::arrivals, stage::members})
+      if (auto why = apply_all(changes, step); !why.empty())
+        return refused{why};
+    for (auto& b : x_.buckets)
+      derive_zone_numbers(b, x_.members);
+    if (auto why = apply_all(changes, stage::buckets); !why.empty())
+      return refused{why};
     if (auto why = check_buckets(); !why.empty())
       return refused{why};
     if (auto why = x_.check(now_); !why.empty())
@@ -44,6 +45,28 @@ public:
   }
 
 private:
+  /// New nodes come first, because other changes may name them. Buckets come last, because they depend on the zones.
+  enum class stage : uint8_t { arrivals, members, buckets };
+
+  template <class... Kinds>
+  static bool is_any_of(const topology_change& c) {
+    return (std::holds_alternative<Kinds>(c) || ...);
+  }
+
+  static stage stage_of(const topology_change& c) {
+    if (is_any_of<join_node, replace_node>(c))
+      return stage::arrivals;
+    return is_any_of<create_bucket, set_bucket, drop_bucket>(c) ? stage::buckets : stage::members;
+  }
+
+  reason apply_all(const std::vector<topology_change>& changes, stage step) {
+    for (const auto& c : changes)
+      if (stage_of(c) == step)
+        if (auto why = std::visit([this](const auto& each) { return apply(each); }, c); !why.empty())
+          return why;
+    return {};
+  }
+
   // -- The changes --
 
   reason apply(const join_node& c) {
@@ -191,12 +214,6 @@ private:
     auto* b = x_.find_bucket(c.name);
     if (b == nullptr)
       return unknown_bucket("set", c.name);
-    auto before = b->present();
-    auto follows = [&](uint32_t x) {
-      return c.settings.n && x == usual_quorum(b->mode, before.n) ? usual_quorum(b->mode, *c.settings.n) : x;
-    };
-    b->r = follows(before.r);
-    b->w = follows(before.w);
     return change(*b, c.settings, "set bucket " + c.name + ": ");
   }
 
@@ -214,36 +231,9 @@ private:
 
   // -- Their parts --
 
-  static reason change(bucket& b, const bucket_settings& to, const std::string& what) {
-    b.n = to.n.value_or(b.n);
-    b.r = to.r.value_or(b.r);
-    b.w = to.w.value_or(b.w);
-    b.sloppy = to.sloppy.value_or(b.sloppy);
-    b.durability = to.durability.value_or(b.durability);
-    b.read_repair = to.read_repair.value_or(b.read_repair);
-    b.set_min_in_sync(to.min_in_sync.value_or(b.min_in_sync));
-    b.maxmemory = to.maxmemory.value_or(b.maxmemory);
-    b.maxmemory_policy = to.maxmemory_policy.value_or(b.maxmemory_policy);
-    b.ordered_pipelines = to.ordered_pipelines.value_or(b.ordered_pipelines);
-    if (to.ordered_pipelines && !b.is_sharded())
-      return what + "ordered_pipelines " + only_sharded_buckets_order + " (allowed: the other fields)";
-    if (b.has_eviction_settings() && !b.has_primaries())
-      return what + only_strong_buckets_evict + " (allowed: maxmemory and its policy in a strong bucket)";
-    if (to.min_in_sync && !b.has_primaries())
-      return what + "min_in_sync has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
-    if (b.sloppy && b.has_sessions())
-      return what + "sloppy has no meaning in a causal bucket: one owner is enough there (allowed: false)";
-    if (b.n == whole_group && !b.has_sessions() && !b.has_primaries())
-      return what + quorums_need_a_number + " (allowed: a number)";
-    if (b.n < 1 || (b.n > copies_max && b.n != whole_group))
-      return what + "n = " + std::to_string(b.n) + " is out of range (allowed: 1 to " + std::to_string(copies_max) +
-             ")";
-    for (auto [name, value] :
-         {std::pair{"r", b.r}, std::pair{"w", b.w}, std::pair{"min_in_sync", std::max(b.min_in_sync, 1U)}})
-      if (value < 1 || value > b.n)
-        return what + name + " = " + std::to_string(value) + " does not fit n = " + std::to_string(b.n) +
-               " (allowed: 1 to " + std::to_string(b.n) + ")";
-    return {};
+  reason change(bucket& b, const bucket_settings& to, const std::string& what) const {
+    auto why = apply_bucket_settings(b, to, x_.members);
+    return why.empty() ? why : what + why;
   }
 
   /// How many owners a row needs follows from the buckets. Of one that is changed there must be as many nodes.
@@ -251,6 +241,8 @@ private:
     for (const auto& b : x_.buckets) {
       const auto* before = now_.find_bucket(b.id);
       auto changed = before == nullptr || numbers_to_be(now_, *before).n != b.n;
+      if (auto why = b.zones.n_per_zone != 0 ? check_bucket_numbers(b, x_.members) : ""; !why.empty())
+        return "bucket " + b.name + ": " + why;
       if (auto why = check_whole_groups(b); !why.empty())
         return "bucket " + b.name + ": n = group " + why;
       if (auto nodes = x_.staying().size(); changed && b.least_copies() > nodes)

@@ -1,6 +1,7 @@
 #include "protocol/topology/topology_draft.hpp"
 
 #include "base/text.hpp"
+#include "protocol/ring/zone_copies.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -13,6 +14,19 @@ constexpr uint32_t weight_max = 1000;
 
 const std::vector<replica_group>& groups_before(const ring& now) {
   return now.job && now.joint() ? now.job->groups_before : now.groups;
+}
+
+const std::vector<member>& members_before_change(const ring& now) {
+  return now.job && now.joint() ? now.job->members_before : now.members;
+}
+
+/// True if the local majorities of a bucket change, even if its numbers do not.
+bool changes_local_quorums(const ring& now, const topology_draft& draft, const bucket& known) {
+  auto per_zone = known.zones.n_per_zone;
+  const auto& before = members_before_change(now);
+  return per_zone != 0 && !known.has_primaries() &&
+         ((now.joint() && known.other == known.present()) || moves_between_zones(before, draft.members) ||
+          copies_by_zone(per_zone, before) != copies_by_zone(per_zone, draft.members));
 }
 
 size_t size_before(const ring& now, const std::string& name) {
@@ -102,21 +116,26 @@ void topology_draft::forget(node_id node) {
 
 bool fits_every_row(const ring& now, const bucket& b) { return b.n == whole_group && !groups_before(now).empty(); }
 
-std::vector<bucket> on_their_way(const ring& now, const std::vector<bucket>& drafted) {
-  auto result = drafted;
+std::vector<bucket> on_their_way(const ring& now, const topology_draft& draft) {
+  auto result = draft.buckets;
   for (auto& b : result) {
     auto wanted = b.present();
-    if (const auto* known = now.find_bucket(b.id); known != nullptr) {
+    const auto* known = now.find_bucket(b.id);
+    if (known != nullptr) {
       b.set(known->present());
       b.other = now.former.empty() ? std::nullopt : known->other;
     } else {
       auto width = static_cast<uint32_t>(now.owners.front().size());
       for (const auto& row : now.owners)
         width = std::min(width, static_cast<uint32_t>(row.size()));
-      if (!fits_every_row(now, b) && wanted.n > width) // It begins with as many copies as there are places.
-        b.set({width, width / 2 + 1, width / 2 + 1});
+      // It begins with as many copies as there are places, and without its rules if only the next table fits the zones.
+      auto awaits_zones = wanted.zones.n_per_zone != 0 &&
+                          (now.joint() || !draft.only_buckets || obstacle_in_table(wanted, now.owners, now.members));
+      if (auto n = std::min(width, wanted.n); awaits_zones || (!fits_every_row(now, b) && n < wanted.n))
+        b.set({n, n / 2 + 1, n / 2 + 1});
     }
-    if (b.present() != wanted && now.former.empty())
+    if (now.former.empty() &&
+        (b.present() != wanted || (known != nullptr && changes_local_quorums(now, draft, *known))))
       b.other = wanted;
   }
   return result;
@@ -138,7 +157,7 @@ std::string topology_draft::check(const ring& now) const {
     if (m.weight < 1 || m.weight > weight_max)
       return m.name + ": weight " + std::to_string(m.weight) + " is out of range (allowed: 1 to " +
              std::to_string(weight_max) + ")";
-  const auto& members_before = now.job && now.joint() ? now.job->members_before : now.members;
+  const auto& members_before = members_before_change(now);
   auto before = std::count_if(members_before.begin(), members_before.end(), [](const member& m) { return m.stays(); });
   if (stay.size() < n && static_cast<std::ptrdiff_t>(stay.size()) < before)
     return "only " + count + " nodes would be left for " + std::to_string(n) +

@@ -42,9 +42,9 @@ struct topology_draft {
 
 /// Is it a bucket with a copy on every node of a group, in a ring that has groups even if its change is cancelled?
 bool fits_every_row(const ring& now, const bucket& b);
-/// The same buckets, on their way from what they are in `now` to what is drafted.
+/// The buckets, on their way from what they are in `now` to what is drafted.
 /// @pre `now` has no former owners, unless no numbers change.
-std::vector<bucket> on_their_way(const ring& now, const std::vector<bucket>& drafted);
+std::vector<bucket> on_their_way(const ring& now, const topology_draft& draft);
 /// n, r and w of a bucket of `x` when the change that is under way is done, if one is.
 quorums numbers_to_be(const ring& x, const bucket& b);
 /// Are any of these?

@@ -1,5 +1,7 @@
 #include "protocol/topology/topology_epoch.hpp"
 
+#include "protocol/ring/zone_copies.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -20,7 +22,9 @@ ring as_next_epoch(const ring& now, ring after) {
   after.since.resize(after.owners.size());
   for (auto x = after.roles.begin(); x != after.roles.end();) // A bucket may have been dropped.
     x = after.find_bucket(x->first.bucket) != nullptr ? std::next(x) : after.roles.erase(x);
-  auto same_numbers = std::all_of(after.buckets.begin(), after.buckets.end(), [&now](const bucket& b) {
+  auto same_numbers = std::all_of(after.buckets.begin(), after.buckets.end(), [&](const bucket& b) {
+    if (b.counts_per_zone() && moves_between_zones(now.members, after.members))
+      return false;
     const auto* before = now.find_bucket(b.id);
     return before == nullptr ? !b.other : before->present() == b.present() && before->other == b.other;
   });

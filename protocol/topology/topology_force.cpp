@@ -4,9 +4,11 @@
 #include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
+#include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_moves.hpp"
 #include "protocol/topology/topology_roles.hpp"
+#include "protocol/topology/zone_risks.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -31,9 +33,12 @@ public:
       return with_new_directories_only();
     auto settles = !now_.former.empty();
     auto base = without_lost();
+    if (!settles)
+      derive_next_numbers(base);
     auto wanted = dealt(base);
     topology_plan plan;
     find_owners(base, wanted, plan);
+    lower_local_quorums(base);
     warn_of_writes(plan);
     if (settles)
       plan.warnings.push_back("the change that was completed is settled first: only after that copies are made again, "
@@ -43,7 +48,7 @@ public:
     plan.nodes = shares(now_, owners_in_use(now_), in_use(settles ? base.owners : wanted, widest(places_of(base))),
                         now_.members);
     base.job = job_of(base, settles);
-    if (!settles && wanted != base.owners)
+    if (!settles && (wanted != base.owners || change_quorums(base.buckets)))
       base.next = std::move(wanted);
     keep_roles_of_members(base);
     plan.after = numbered(std::move(base));
@@ -51,6 +56,7 @@ public:
       plan.after.job->id = plan.after.epoch;
       plan.after.job->members_before = plan.after.members;
     }
+    warn_of_zones(plan);
     return plan;
   }
 
@@ -177,9 +183,42 @@ private:
         draft.members.push_back(m);
     draft.groups = base.groups;
     for (const auto& b : base.buckets)
-      draft.owners_per_partition =
-          std::max(draft.owners_per_partition, base.groups.empty() ? std::min(b.n, copies_max) : b.least_copies());
+      draft.owners_per_partition = std::max(
+          draft.owners_per_partition,
+          base.groups.empty() ? std::min(base.former.empty() ? b.beside().n : b.n, copies_max) : b.least_copies());
     return draft;
+  }
+
+  /// Numbers that no longer fit are lowered, because a forced epoch cannot be refused for them.
+  void derive_next_numbers(ring& base) const {
+    const auto staying = draft_of(base).members;
+    for (auto& b : base.buckets) {
+      if (b.zones.n_per_zone == 0)
+        continue;
+      auto next = b;
+      derive_zone_numbers(next, staying);
+      b.other = quorums{next.n, std::min(next.r, next.n), std::min(next.w, next.n), next.zones};
+      b.min_in_sync = std::min(b.min_in_sync, next.n);
+    }
+  }
+
+  /// Rule S4 for the rows that have lost owners.
+  static void lower_local_quorums(ring& base) {
+    for (auto& b : base.buckets)
+      for (size_t p = 0; p < base.owners.size() && b.zones.n_per_zone != 0; ++p) {
+        auto majority = smallest_local_majority(owners_by_zone(base.owners[p], b.n, base.members));
+        b.r = b.zones.local_r ? std::min(b.r, majority) : b.r;
+        b.w = b.zones.local_w ? std::min(b.w, majority) : b.w;
+      }
+  }
+
+  static void warn_of_zones(topology_plan& plan) {
+    const auto& after = plan.after;
+    for (const auto& b : after.buckets)
+      if (auto obstacle = obstacle_in_table(b.beside(), after.next, after.members))
+        plan.warnings.push_back("bucket " + b.name + ": n_per_zone " + obstacle->what);
+    for (auto& risk : zone_risks(after))
+      plan.warnings.push_back(std::move(risk));
   }
 
   ring_table dealt(const ring& base) const {

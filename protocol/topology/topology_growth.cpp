@@ -45,9 +45,10 @@ std::string safety_of_three_or_more(const ring& now, const std::function<bool(no
       for (const auto& [node, partitions] : condition_of(now, b, is_up).lagging)
         lagging.insert(node);
   }
-  if (auto down = members_that(now, [&](const member& m) { return !is_up(m.id); }); !down.empty())
+  if (auto down = members_that(now, [&](const member& m) { return !m.is_vacated() && !is_up(m.id); }); !down.empty())
     return "cannot reach " + down + ", so the loss of another node may stop the cluster";
-  if (auto behind = members_that(now, [&](const member& m) { return lagging.count(m.id) > 0; }); !behind.empty())
+  if (auto behind = members_that(now, [&](const member& m) { return !m.is_vacated() && lagging.count(m.id) > 0; });
+      !behind.empty())
     return "waiting for " + behind + " to catch up; until then the loss of another node may stop the cluster";
   if (!fragile.empty())
     return "the loss of a node stops only the buckets that need all of their copies: " + joined(fragile);
@@ -61,7 +62,7 @@ or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, 
       std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }));
   std::vector<topology_change> changes{join_node{node}};
   for (const auto& b : now.buckets)
-    if (staying < served_copies && numbers_to_be(now, b).n == staying) {
+    if (auto x = numbers_to_be(now, b); staying < served_copies && x.n == staying && x.zones.n_per_zone == 0) {
       set_bucket more{b.name, {}};
       more.settings.n = staying + 1;
       changes.emplace_back(std::move(more));
@@ -72,6 +73,17 @@ or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, 
     words.resize(words.size() - (changes.size() - 1));
   }
   return planned;
+}
+
+std::string objection_to_admission(const ring& now, const new_node& node) {
+  auto reason_in = [](const auto& outcome) {
+    const auto* no = std::get_if<refused>(&outcome);
+    return no != nullptr ? no->why : std::string{};
+  };
+  // Only a finished table shows whether each zone gets its copies.
+  auto needs_table =
+      !now.job && std::any_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::counts_per_zone));
+  return needs_table ? reason_in(plan_admission(now, node, {})) : reason_in(draft_topology(now, {join_node{node}}));
 }
 
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,

@@ -21,8 +21,10 @@ inline bool is_db_of_redis(const bucket& b) { return b.db < served_dbs && b.has_
 inline bool is_served(const ring& x) { return x.settings.count(setting::served) > 0; }
 
 /// The ordinary plan that lets `node` join, and gives it a copy of each bucket that has one on every member.
-/// Invariant: no member leaves, no bucket loses a copy, and none rises above served_copies.
+/// Invariant: no member leaves, no bucket loses a copy, and none rises above served_copies unless it has n_per_zone.
 or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, const planning& given);
+/// The reason why waiting would not get `node` admitted, or an empty text.
+std::string objection_to_admission(const ring& now, const new_node& node);
 
 /// One sentence about the failures that the cluster survives now.
 /// @param directories that members run with. A member has lost its copies and its vote unless the ring names that one.

@@ -2,6 +2,7 @@
 
 #include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
+#include "protocol/ring/zone_copies.hpp"
 #include "protocol/sizes/byte_balance.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
@@ -136,13 +137,16 @@ std::optional<topology_plan> change_buckets_only(const ring& now, const std::vec
     return std::nullopt;
   topology_plan plan;
   plan.after = now;
-  plan.after.buckets = on_their_way(now, draft->buckets);
+  plan.after.buckets = on_their_way(now, *draft);
   plan.after.next_bucket = draft->next_bucket;
   for (const auto& b : draft->buckets) {
     const auto* before = now.find_bucket(b.id);
     auto wide = b.n > now.owners.front().size() || (now.joint() && b.n > now.next.front().size());
     if (before == nullptr ? wide && !fits_every_row(now, b) : b.present() != numbers_to_be(now, *before))
       return std::nullopt; // Something has to move.
+    if (before == nullptr && b.zones.n_per_zone != 0 &&
+        (now.job || obstacle_in_table(b.present(), now.owners, now.members)))
+      return std::nullopt; // A table may not fit the zones.
   }
   if (plan.after.buckets == now.buckets)
     return std::nullopt;
@@ -163,6 +167,17 @@ ring settled(ring now) {
   for (auto& b : now.buckets)
     b.other.reset();
   return now;
+}
+
+/// Rule S2. Hosts count more than zones when a table is dealt, a replacement deals none, and a group may lack a zone.
+std::string why_zones_lack_copies(const topology_draft& draft, const ring_table& next) {
+  if (planted(bug::replace_ignores_zones) && !draft.replaced.empty())
+    return {};
+  for (const auto& b : draft.buckets)
+    if (auto obstacle = obstacle_in_table(b.present(), next, draft.members))
+      return "bucket " + b.name + ": n_per_zone " + obstacle->what +
+             " (allowed: " + (draft.only_replaced ? "a plan with `+ rebalance`, and " : "") + obstacle->allowed + ")";
+  return {};
 }
 
 /// Rule R5. Who is gone by now reads nothing from anybody, and nobody from it.
@@ -200,7 +215,9 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   auto next = deal(now, owners, with_replacements(running, draft.replaced), draft);
   if (!draft.only_replaced && !(draft.only_buckets && next == running))
     next = balance_bytes(now, std::move(next), draft, given.bytes);
-  auto buckets = on_their_way(settled(now), draft.buckets);
+  if (auto why = why_zones_lack_copies(draft, next); !why.empty())
+    return refused{why};
+  auto buckets = on_their_way(settled(now), draft);
   if (next == running && draft.members == now.members && draft.groups == now.groups && buckets == now.buckets)
     return refused{"this would change nothing (allowed: at least one change that does)"};
 

@@ -41,7 +41,8 @@ or_refused<ring> complete_change(const ring& now) {
     if (std::any_of(row.begin(), row.end(), [&now](node_id x) { return now.find(x)->is_vacated(); }))
       after.last_vacating = now.epoch + 1;
   if (after.job) {
-    after.job->members_before.clear();
+    if (std::none_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::counts_per_zone)))
+      after.job->members_before.clear();
     after.job->groups_before.clear();
   }
   return as_next_epoch(now, std::move(after));

@@ -1,6 +1,8 @@
 #include "base/counted_noun.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_moves.hpp"
+#include "protocol/topology/zone_risks.hpp"
 
 #include <algorithm>
 #include <set>
@@ -50,7 +52,9 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
                      number(hosts, "host"));
   auto zones = used(stay, &member::zone), zones_before = used(now.members, &member::zone);
   auto with_zones = zones.size() > 1 || zones_before.size() > 1 || zones.count("") == 0; // Else nobody speaks of them.
-  if (zones.size() < owners && with_zones)
+  auto is_wanted = std::any_of(draft.buckets.begin(), draft.buckets.end(),
+                               [n](const bucket& b) { return b.n == n && b.zones.n_per_zone != 0; });
+  if (zones.size() < owners && with_zones && !is_wanted)
     result.push_back("copies share zones: " + number(owners, "owner") + " of every partition, but " +
                      number(zones.size(), "zone"));
   if (zones.size() < zones_before.size())
@@ -116,7 +120,7 @@ uint32_t warn_of_writes_at_risk(const ring& now, const std::set<node_id>& gone, 
 }
 
 std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
-  std::vector<std::string> result;
+  auto result = zone_risks(after);
   for (const auto& b : now.buckets)
     if (after.find_bucket(b.id) == nullptr)
       result.push_back("bucket " + b.name + " is dropped with all that is in it, at once and for good");
@@ -124,9 +128,11 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     const auto* before = now.find_bucket(b.id);
     auto wanted = numbers_to_be(after, b);
     auto had = before == nullptr ? quorums{} : numbers_to_be(now, *before);
+    if (!b.primary_zone.empty() && !has_zone(after.members, b.primary_zone))
+      result.push_back("bucket " + b.name + ": no node is left in its primary_zone \"" + b.primary_zone + "\"");
     if (before != nullptr && wanted == had)
       continue;
-    if (wanted.r + wanted.w <= wanted.n && !b.has_sessions() &&
+    if (wanted.r + wanted.w <= wanted.n && !(wanted.zones.local_r && wanted.zones.local_w) && !b.has_sessions() &&
         !b.has_primaries()) // These miss nothing with any quorum.
       result.push_back("bucket " + b.name + ": r + w is not above n: reads may miss what was acknowledged");
     if (before == nullptr || wanted.n == had.n)

@@ -72,6 +72,7 @@ spec:
             - --join=crema-nodes.$(POD_NAMESPACE).svc.cluster.local
             - --nodes=3
             - --cluster-enabled=no
+            - --vacate-after-s=600
             - --bind=*,-::*
             - --http-bind=*
             - --http-port=8390

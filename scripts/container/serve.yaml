@@ -11,6 +11,7 @@ x-node: &node
   healthcheck: {test: [CMD, crema, ctl, ready], interval: 5s, timeout: 6s, start_period: 1m}
   environment:
     CREMA_BIND: "*,-::*" # All IPv4 addresses, and all IPv6 addresses if the host has IPv6.
+    CREMA_VACATE_AFTER_S: "600"
     CREMA_REQUIREPASS: ${CREMA_REQUIREPASS:?the password for clients}
     CREMA_SECRET: ${CREMA_SECRET:?the cluster secret, of at least 16 characters}
 

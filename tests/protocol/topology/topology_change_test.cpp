@@ -173,7 +173,8 @@ TEST(TopologyPlanWarns, OfAReplacementElsewhere) {
   auto plan = life.change({replace_node{"n0", node_named(6, "zone1")}});
   EXPECT_TRUE(warns(plan, "32 partitions with copies in one zone, though there are 3 zones"));
   plan = life.change({rebalance{}});
-  EXPECT_TRUE(plan.warnings.empty()) << plan.warnings.front();
+  EXPECT_EQ(plan.warnings.size(), 1U);
+  EXPECT_TRUE(warns(plan, "the loss of zone \"zone1\" would leave no majority"));
 }
 
 TEST(TopologyPlanWarns, OfLostPartitionsAndMissingCopies) {

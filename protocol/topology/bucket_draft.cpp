@@ -1,0 +1,73 @@
+#include "protocol/topology/bucket_draft.hpp"
+
+#include "protocol/ring/zone_copies.hpp"
+
+namespace crema::protocol {
+
+namespace {
+
+void apply_bucket_numbers(bucket& b, const bucket_settings& to, const std::vector<member>& members) {
+  b.r = b.zones.local_r ? usual_quorum(b.mode, b.n) : b.r;
+  b.w = b.zones.local_w ? usual_quorum(b.mode, b.n) : b.w;
+  b.zones = {to.n_per_zone.value_or(to.n ? 0 : b.zones.n_per_zone), !to.r && to.local_r.value_or(b.zones.local_r),
+             !to.w && to.local_w.value_or(b.zones.local_w)};
+  b.set_copies(to.n.value_or(b.n));
+  derive_zone_numbers(b, members);
+  b.r = to.r.value_or(b.r);
+  b.w = to.w.value_or(b.w);
+}
+
+std::string check_settings_for_zones(const bucket& b, const bucket_settings& to, const std::vector<member>& members) {
+  auto is_local = b.zones.local_r || b.zones.local_w;
+  if (is_local && b.has_primaries())
+    return "\"local\" has no meaning in a strong bucket: every in-sync replica takes part (allowed: primary_zone)";
+  if (is_local && b.zones.n_per_zone == 0)
+    return std::string{local_needs_copies_per_zone} + " (allowed: n_per_zone in place of n, or numbers for r and w)";
+  if (to.primary_zone && !b.has_primaries())
+    return "primary_zone has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
+  if (to.primary_zone && !b.primary_zone.empty() && !has_zone(members, b.primary_zone))
+    return "primary_zone: no node is in zone \"" + b.primary_zone +
+           "\" (allowed: the zone of a node, or \"\" for none)";
+  return {};
+}
+
+} // namespace
+
+std::string apply_bucket_settings(bucket& b, const bucket_settings& to, const std::vector<member>& members) {
+  apply_bucket_numbers(b, to, members);
+  b.primary_zone = to.primary_zone.value_or(b.primary_zone);
+  b.sloppy = to.sloppy.value_or(b.sloppy);
+  b.durability = to.durability.value_or(b.durability);
+  b.read_repair = to.read_repair.value_or(b.read_repair);
+  b.set_min_in_sync(to.min_in_sync.value_or(b.min_in_sync));
+  b.maxmemory = to.maxmemory.value_or(b.maxmemory);
+  b.maxmemory_policy = to.maxmemory_policy.value_or(b.maxmemory_policy);
+  b.ordered_pipelines = to.ordered_pipelines.value_or(b.ordered_pipelines);
+  if (to.ordered_pipelines && !b.is_sharded())
+    return std::string{"ordered_pipelines "} + only_sharded_buckets_order + " (allowed: the other fields)";
+  if (b.has_eviction_settings() && !b.has_primaries())
+    return std::string{only_strong_buckets_evict} + " (allowed: maxmemory and its policy in a strong bucket)";
+  if (to.min_in_sync && !b.has_primaries())
+    return "min_in_sync has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
+  if (b.sloppy && b.has_sessions())
+    return "sloppy has no meaning in a causal bucket: one owner is enough there (allowed: false)";
+  auto why = check_settings_for_zones(b, to, members);
+  return why.empty() ? check_bucket_numbers(b, members) : why;
+}
+
+std::string check_bucket_numbers(const bucket& b, const std::vector<member>& members) {
+  if (auto obstacle = obstacle_in_zones(b.zones.n_per_zone, members))
+    return "n_per_zone " + obstacle->what + " (allowed: " + obstacle->allowed + ")";
+  if (b.n == whole_group && !b.has_sessions() && !b.has_primaries())
+    return std::string{quorums_need_a_number} + " (allowed: a number)";
+  if (b.n < 1 || (b.n > copies_max && b.n != whole_group))
+    return "n = " + std::to_string(b.n) + " is out of range (allowed: 1 to " + std::to_string(copies_max) + ")";
+  for (auto [name, value] :
+       {std::pair{"r", b.r}, std::pair{"w", b.w}, std::pair{"min_in_sync", std::max(b.min_in_sync, 1U)}})
+    if (value < 1 || value > b.n)
+      return std::string{name} + " = " + std::to_string(value) + " does not fit n = " + std::to_string(b.n) +
+             " (allowed: 1 to " + std::to_string(b.n) + ")";
+  return {};
+}
+
+} // namespace crema::protocol
