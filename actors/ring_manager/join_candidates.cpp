@@ -13,7 +13,7 @@ void join_candidates::answer(const node_env& env, const protocol::ring& ring, mo
       continue;
     join_answer reply;
     reply.version = c.version;
-    reply.shape = config::shape_of(env.config);
+    reply.shape = config::shape_of(env.config, c.version);
     reply.member = env.name;
     if (joined)
       reply.ring = protocol::encode_ring(ring);

@@ -8,7 +8,6 @@
 #include "protocol/health/self_repair.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
-#include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_force.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
@@ -65,10 +64,11 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
                           waiting.empty() ? "none waits" : waiting);
       return;
     }
-    auto group = node.group;
-    node = found->second.node;
-    if (!group.empty())
-      node.group = group;
+    auto named = std::exchange(node, found->second.node);
+    if (!named.group.empty())
+      node.group = named.group;
+    if (!named.zone.empty())
+      node.zone = named.zone;
   };
   for (auto& change : changes) {
     if (auto* join = std::get_if<protocol::join_node>(&change))
@@ -343,7 +343,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
                                                m.name));
   join_answer answer;
   answer.version = x.version;
-  answer.shape = config::shape_of(st.env->config);
+  answer.shape = config::shape_of(st.env->config, x.version);
   answer.member = st.env->name;
   const auto* member = ring.find(x.node);
   if (member == nullptr) {
@@ -355,11 +355,9 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
       return answer;
     }
     protocol::new_node node{x.node, x.host, x.peer_port, x.resp_port, x.zone, x.weight, x.directory, x.group};
-    if (protocol::is_served(ring)) { // No operator will make a plan and read why it is refused.
-      auto drafted = protocol::draft_topology(ring, {protocol::join_node{node}});
-      if (const auto* no = std::get_if<protocol::refused>(&drafted))
-        return refuse(errc::not_owner, no->why);
-    }
+    if (protocol::is_served(ring)) // No operator will make a plan and read why it is refused.
+      if (auto why = protocol::objection_to_admission(ring, node); !why.empty())
+        return refuse(errc::not_owner, why);
     pass_on_join(self, x);
     auto fresh = st.candidates.by_name.count(x.node) == 0;
     auto& candidate = st.candidates.by_name[x.node];
