@@ -440,7 +440,10 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         self->state.table->on_drain(x.node, x.drained);
         self->state.table->on_pace(x.node, x.is_slow);
       },
-      [self](const peer_time& x) { self->state.peer_of(x.node).time = x.time; },
+      [self](const peer_time& x) {
+        self->state.peer_of(x.node).time = x.time;
+        self->state.table->on_round_trip(x.node, x.round_trip);
+      },
       [self](const ring_published& x) {
         auto& s = self->state;
         s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());

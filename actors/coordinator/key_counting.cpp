@@ -30,12 +30,15 @@ void count_keys(listing_port& port, const count_query& query) {
   const auto* bucket = nodes.ring().find_bucket(query.bucket);
   if (bucket == nullptr)
     return query.answer(std::nullopt, "no such bucket");
+  auto place = [&](node_id node) {
+    return std::tuple{bucket->zones.local_r && nodes.distances().is_remote(node),
+                      nodes[node].relayed || nodes[node].is_late, nodes.distances().rank(node)};
+  };
   std::map<std::pair<node_id, size_t>, count_request> requests;
   for (uint32_t p = 0; p < nodes.ring().partitions(); ++p) {
     auto partition = static_cast<partition_id>(p);
     auto owners = nodes.ring().owners_of(partition, bucket->n);
-    std::stable_partition(owners.begin(), owners.end(),
-                          [&](node_id o) { return !nodes[o].relayed && !nodes[o].is_late; });
+    std::stable_sort(owners.begin(), owners.end(), [&](node_id a, node_id b) { return place(a) < place(b); });
     auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return nodes[o].usable; });
     if (owner == owners.end())
       return query.answer(std::nullopt, fmt::format("NOQUORUM no owner of partition {} is reachable", p));

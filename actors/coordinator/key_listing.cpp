@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/quorum_demand.hpp"
 #include "protocol/sync/key_pages.hpp"
 
 #include <fmt/format.h>
@@ -35,16 +36,10 @@ public:
       return leave_out({}); // There is nothing to list.
     if (bucket_.has_primaries())
       return ask_primary(!port_.nodes().older_than(first_with_listed_ranges));
-    const auto& nodes = port_.nodes();
-    for (auto node : nodes.owners_of(query_.what.partition, bucket_.n))
-      if (nodes.reachable(node))
-        owners_.push_back(node);
-    // Slow owners are asked after the others, and owners that were incomplete at their last answer after all.
-    std::stable_partition(owners_.begin(), owners_.end(), [&](node_id n) { return !nodes[n].slow; });
-    std::stable_partition(owners_.begin(), owners_.end(), [&](node_id n) { return !nodes.incomplete(vnode(), n); });
-    needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : bucket_.r;
-    if (owners_.size() < needed_)
-      return fail(errc::no_quorum, fmt::format("needed {} owners to list keys, reachable {}", needed_, owners_.size()));
+    choose_owners();
+    if (counting_ < needed_)
+      return fail(errc::no_quorum, fmt::format("needed {} owners{} to list keys, reachable {}", needed_,
+                                               counting_ < owners_.size() ? " in this zone" : "", counting_));
     if (is(kind::count))
       return ask_for_count();
     is(kind::sample) ? ask_for_random_key() : ask_owners();
@@ -131,6 +126,23 @@ private:
 
   // -- Owners that sync ----------------------------------------------------------------------------------------------
 
+  /// Slow owners are asked after the others, then those that were incomplete at their last answer. For a local quorum,
+  /// remote owners come last.
+  void choose_owners() {
+    const auto& nodes = port_.nodes();
+    auto all = nodes.owners_of(query_.what.partition, bucket_.n);
+    std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes[n].slow; });
+    std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes.incomplete(vnode(), n); });
+    auto demand = protocol::read_demand({nodes.ring(), bucket_, nodes.self(), all});
+    needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : demand.required;
+    std::vector<node_id> remote;
+    for (size_t i = 0; i < all.size(); ++i)
+      if (nodes.reachable(all[i]))
+        (demand.zone.is_remote(i) ? remote : owners_).push_back(all[i]);
+    counting_ = owners_.size() + (demand.zone.required == 0 ? remote.size() : 0);
+    owners_.insert(owners_.end(), remote.begin(), remote.end());
+  }
+
   scrub_request request_to_owner() const {
     scrub_request look;
     look.bucket = bucket_.id;
@@ -187,7 +199,7 @@ private:
     if (ended_)
       return;
     if (found == nullptr)
-      return asked_ < owners_.size() ? ask_next() : fail(errc::no_quorum, "an owner does not list its keys: " + why);
+      return asked_ < counting_ ? ask_next() : fail(errc::no_quorum, "an owner does not list its keys: " + why);
     protocol::owners_page page{{}, found->until, found->end};
     for (const auto& x : found->listed) {
       // Hidden copies of a convergent key can join to a visible one, so they count as different.
@@ -205,6 +217,7 @@ private:
       if (asked_ == owners_.size())
         return fail(errc::unseen, what_is_unseen());
       ++needed_;
+      counting_ = owners_.size(); // The quorum has answered, and any owner may add what the session has seen.
       return ask_next();
     }
     settle(protocol::join_pages(pages_));
@@ -339,6 +352,7 @@ private:
   list_query query_;
   std::vector<node_id> owners_; // That can be asked, in this order.
   size_t asked_ = 0, needed_ = 0;
+  size_t counting_ = 0; // The first so many of owners_ count for the quorum.
   bool ended_ = false;
   bool uses_ranges_ = false; // The primary was sent a command that older releases lack.
   std::string random_key_;

@@ -62,6 +62,13 @@ void operation::settle_with_all() {
     settle(at);
 }
 
+void operation::settle_overdue() {
+  for (size_t at = 0; at < nodes_.size(); ++at)
+    if (owes(at) && has_begun_to_write() && !has_primary())
+      context_.peers.on_overdue(nodes_[at]);
+  settle_with_all();
+}
+
 void operation::settle(size_t at) {
   if (!owes(at))
     return;

@@ -144,6 +144,8 @@ public:
   /// Releases the node's share of the load, because it has answered or will not answer.
   void settle_with(node_id node);
   void settle_with_all();
+  /// The same at the deadline, where the nodes that still owe the answer to a delta are noted as overdue.
+  void settle_overdue();
   /// A brief record of the replica_ops sent so far, for the trace of a slow or failed request.
   exchange_brief& exchanges() { return exchanges_; }
   const exchange_brief& exchanges() const { return exchanges_; }

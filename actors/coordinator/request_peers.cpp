@@ -26,6 +26,7 @@ void request_peers::on_ring(protocol::ring_ptr ring, protocol::monotonic now) {
     awaited_.on_ring(*ring_, *ring, now);
   ring_ = std::move(ring);
   preference_lists_.clear();
+  distances_.on_ring(*ring_, env_->self);
   for (const auto& m : ring_->members)
     if (at(m.id).usable) // Its link stands already.
       awaited_.arrived(m.id);
@@ -37,6 +38,8 @@ request_peers::change request_peers::on_node(node_id node, bool usable, std::str
   x.drained = x.drained && usable; // Its next process is another one.
   x.why = std::move(why);
   x.loss = loss;
+  if (usable && !was)
+    x.spare_deltas = {};
   if (usable && awaited_.arrived(node))
     return change::arrived;
   return !usable && was ? change::lost : change::none;
@@ -69,14 +72,17 @@ std::vector<bool> request_peers::reachable(const std::vector<node_id>& nodes) co
 protocol::monotonic request_peers::compare_paces() {
   constexpr auto slower_by = std::chrono::milliseconds{2};
   constexpr int slower_times = 4;
+  auto pace_of = [this](const peer& x) { // A distant peer gets few reads, so its heartbeats know better.
+    return std::max(x.half.value(), distances_.round_trip(static_cast<node_id>(&x - peers_.data())));
+  };
   // This node needs no network: beside it all others would seem slow.
   auto best = protocol::monotonic::max();
   for (const auto& x : peers_)
     if (&x != &peers_[to_index(env_->self)] && x.usable && x.half.value().count() > 0)
-      best = std::min(best, x.half.value());
+      best = std::min(best, pace_of(x));
   protocol::monotonic longest{};
   for (auto& x : peers_) {
-    x.slow = x.is_late || (x.half.value() / slower_times > best && x.half.value() - slower_by > best);
+    x.slow = x.is_late || (pace_of(x) / slower_times > best && pace_of(x) - slower_by > best);
     if (x.usable && !x.slow)
       longest = std::max(longest, x.most.value());
   }
@@ -85,15 +91,19 @@ protocol::monotonic request_peers::compare_paces() {
 
 std::vector<node_id> request_peers::owners_of(partition_id partition, uint32_t n) const {
   auto nodes = ring_->owners_of(partition, n);
-  auto place = [this](node_id node) { return (to_index(node) + turn_) % ring_->members.size(); };
-  if (turn_ > 0)
-    std::sort(nodes.begin(), nodes.end(), [place](node_id a, node_id b) { return place(a) < place(b); });
-  auto mine = std::find(nodes.begin(), nodes.end(), env_->self);
-  if (mine != nodes.end())
-    std::rotate(nodes.begin(), mine, mine + 1);
-  std::stable_partition(nodes.begin(), nodes.end(), [this](node_id node) { return !(*this)[node].slow; });
-  std::stable_partition(nodes.begin(), nodes.end(), [this](node_id node) { return !(*this)[node].drained; });
-  std::stable_partition(nodes.begin(), nodes.end(), [this](node_id node) { return !(*this)[node].relayed; });
+  auto place = [this](node_id node) {
+    const auto& x = (*this)[node];
+    return std::tuple{x.relayed,
+                      x.drained,
+                      x.is_late,
+                      x.slow,
+                      node != env_->self,
+                      distances_.rank(node),
+                      turn_ > 0 ? (to_index(node) + turn_) % ring_->members.size() : 0};
+  };
+  for (size_t i = 1; i < nodes.size(); ++i) // A stable sort that allocates nothing.
+    for (auto j = i; j > 0 && place(nodes[j]) < place(nodes[j - 1]); --j)
+      std::swap(nodes[j], nodes[j - 1]);
   return nodes;
 }
 
@@ -101,6 +111,9 @@ const std::vector<node_id>& request_peers::preference_list(partition_id partitio
   auto [found, fresh] = preference_lists_.try_emplace({n.now, n.beside, partition});
   if (fresh) {
     found->second = ring_->preference_list(partition, n);
+    auto owners = static_cast<ptrdiff_t>(ring_->owners_of(partition, n.now).size());
+    std::stable_partition(found->second.begin() + owners, found->second.end(),
+                          [this](node_id node) { return !distances_.is_remote(node); });
     if (found->second.size() > nodes_max)
       found->second.resize(nodes_max);
   }
@@ -122,6 +135,17 @@ void request_peers::discharge(node_id node, size_t bytes) {
   auto& x = at(node);
   x.bytes -= bytes;
   --x.requests;
+}
+
+/// Each such delta keeps its request in the table, so all remote members together get the share of one peer.
+bool request_peers::admit_spare_delta(node_id node, protocol::monotonic now) {
+  auto& x = at(node);
+  return x.requests * (distances_.remote_members() + 1) < requests_max() && x.spare_deltas.admit(x.bytes, now);
+}
+
+void request_peers::on_delta_answered(node_id node, size_t bytes, protocol::monotonic took) {
+  auto& x = at(node);
+  x.spare_deltas.on_answer(bytes, x.bytes, took > env_->config.write_timeout / 4);
 }
 
 void request_peers::set_incomplete(vnode_id vnode, node_id node, bool incomplete) {

@@ -5,8 +5,10 @@
 #include "actors/node_env.hpp"
 #include "base/tunable.hpp"
 #include "protocol/link/awaited_members.hpp"
+#include "protocol/link/delta_window.hpp"
 #include "protocol/link/failure_detector.hpp"
 #include "protocol/link/link_loss.hpp"
+#include "protocol/link/peer_distances.hpp"
 #include "protocol/usual_time.hpp"
 
 #include <map>
@@ -40,6 +42,7 @@ public:
     bool slow = false;                          ///< Much slower than others lately.
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.
     std::optional<protocol::monotonic> heard;   ///< Its last answer.
+    protocol::delta_window spare_deltas;
 
     bool overloaded() const { return bytes > bytes_max() || requests > requests_max(); }
   };
@@ -57,9 +60,11 @@ public:
   void on_drain(node_id node, bool drained) { at(node).drained = drained; }
   void on_pace(node_id node, bool is_slow) { at(node).slow = at(node).is_late = is_slow; }
   void on_route(node_id node, bool relayed) { at(node).relayed = relayed; }
+  void on_round_trip(node_id node, protocol::monotonic took) { distances_.set_round_trip(node, took); }
   /// @returns new members that have not come in time.
   std::vector<node_id> give_up(protocol::monotonic now) { return awaited_.give_up(now); }
 
+  node_id self() const { return env_->self; }
   const protocol::ring& ring() const { return *ring_; }
   const peer& operator[](node_id node) const {
     static const peer unknown; // Somebody who had left before this process began.
@@ -68,6 +73,7 @@ public:
   bool reachable(node_id node) const;
   std::vector<bool> reachable(const std::vector<node_id>& nodes) const;
   const protocol::awaited_members& awaited() const { return awaited_; }
+  const protocol::peer_distances& distances() const { return distances_; }
   void heard(node_id node, protocol::monotonic now) { at(node).heard = now; }
   /// The node has answered a read.
   void answered(node_id node, protocol::monotonic took) {
@@ -79,15 +85,22 @@ public:
   protocol::monotonic compare_paces();
   /// From now on other nodes come first. Who asks for much at a time asks few of them, in few messages.
   void next_turn() { ++turn_; }
-  /// The owners of a partition in the order in which to ask them: this node first, slow, drained and relayed ones last.
+  /// The owners of a partition in the order in which to ask them: the nearest first, but slow, drained and relayed ones
+  /// last.
   std::vector<node_id> owners_of(partition_id partition, uint32_t n) const;
-  /// `n` owners in the order of the ring, then fallbacks.
+  /// `n` owners in the order of the ring, then the fallbacks of this zone, then the others.
   const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n);
   bool may_be_read_from_former(partition_id partition, const protocol::bucket& bucket) const;
 
   /// `node` owes an answer to so many bytes. @param requests 1, if it owed none to the same request.
   void charge(node_id node, size_t bytes, size_t requests);
   void discharge(node_id node, size_t bytes);
+
+  /// True if the link to a remote owner has room for a delta that no quorum waits for.
+  bool admit_spare_delta(node_id node, protocol::monotonic now);
+  void on_delta_answered(node_id node, size_t bytes, protocol::monotonic took);
+  /// The node has not answered before a deadline.
+  void on_overdue(node_id node) { at(node).spare_deltas.close(); }
 
   /// What owners say of their vnodes, until they say otherwise.
   void set_incomplete(vnode_id vnode, node_id node, bool incomplete);
@@ -101,6 +114,7 @@ private:
   std::vector<peer> peers_; // By node index.
   size_t turn_ = 0;         // Before the first one owners stand as in the ring.
   protocol::awaited_members awaited_;
+  protocol::peer_distances distances_;
   std::map<std::tuple<uint32_t, uint32_t, partition_id>, std::vector<node_id>> preference_lists_; // As needed.
   std::set<std::pair<vnode_id, node_id>> incomplete_;
 };

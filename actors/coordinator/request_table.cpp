@@ -432,7 +432,7 @@ void request_table::pass_deadlines() {
         primary_deadlines_.push_back({now + primary_timeout(env->config), id});
         continue;
       }
-      x.settle_with_all();
+      x.settle_overdue();
       pending_.erase(id);
     }
   }

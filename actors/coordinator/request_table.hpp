@@ -47,6 +47,7 @@ public:
   void on_epoch(node_id node, uint64_t epoch) { peers.on_epoch(node, epoch); }
   void on_version(node_id node, uint16_t version) { peers.on_version(node, version); }
   void on_route(node_id node, bool relayed) { peers.on_route(node, relayed); }
+  void on_round_trip(node_id node, protocol::monotonic took) { peers.on_round_trip(node, took); }
   /// A drained node is asked last.
   void on_pace(node_id node, bool is_slow) { peers.on_pace(node, is_slow); }
   void on_drain(node_id node, bool drained) { peers.on_drain(node, drained); }

@@ -1,6 +1,7 @@
 #include "actors/coordinator/write_chain.hpp"
 
 #include "protocol/planted.hpp"
+#include "protocol/ring/quorum_demand.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
@@ -48,11 +49,12 @@ std::optional<size_t> replica_that_suffices(const client_request& write, const r
                                             size_t replicas) {
   const auto& ring = peers.ring();
   const auto* bucket = ring.find_bucket(write.bucket);
-  if (bucket == nullptr || write.read_first || bucket->is_convergent() || bucket->durability == durability::fsync ||
-      write.write.resolve(bucket->n, bucket->w) != 1U || write.write_owners.resolve(bucket->n, 0) > 1U)
+  if (bucket == nullptr || write.read_first || bucket->is_convergent() || bucket->durability == durability::fsync)
     return std::nullopt;
   auto partition = write.partition.value_or(bucket->partition_of(write.key, ring.partitions()));
-  if (peers.owners_of(partition, bucket->n).front() != self || !ring.also_written(partition, *bucket).empty())
+  auto owners = peers.owners_of(partition, bucket->n);
+  auto demand = protocol::write_demand({ring, *bucket, self, owners}, write.write, write.write_owners);
+  if (demand.required > 1 || owners.front() != self || !ring.also_written(partition, *bucket).empty())
     return std::nullopt;
   return partition % replicas;
 }

@@ -19,6 +19,8 @@ struct gossiper_state {
     caf::actor gossiper;
     uint16_t version = message_version_newest;
     int64_t time_told = 0;
+    int64_t round_trip = 0; // The shortest since then; 0: none yet.
+    bool is_measured = false;
     int64_t time_heard = 0;  // Its newest heartbeat::time; 0: none yet.
     int64_t heard_at = 0;    // By the clock of this node.
     uint64_t epoch_told = 0; // To coordinators.
@@ -249,13 +251,18 @@ void count_removals(removal_counts::count& all, uint64_t& known, uint64_t told) 
   all.of_peers += told - (before <= told ? before : 0); // Less: the peer has restarted.
 }
 
-/// Not each time: it is rarely looked at, and to be a second out does not matter.
-void tell_time(gossiper_self self, node_id node, gossiper_state::peer& p, int64_t time) {
-  if (time <= p.time_told || time - p.time_told < gossiper_state::time_told_every.count())
+/// Not each time: it is rarely looked at, and to be a second out does not matter. The first round trip is told at once.
+void tell_time(gossiper_self self, gossiper_state::peer& p, const heartbeat& h) {
+  constexpr int64_t round_trip_max = std::chrono::nanoseconds{std::chrono::minutes{1}}.count();
+  if (h.heard > 0)
+    p.round_trip = std::clamp<int64_t>(p.heard_at - h.heard, 1, p.round_trip != 0 ? p.round_trip : round_trip_max);
+  auto is_first = p.round_trip != 0 && !std::exchange(p.is_measured, true);
+  if (!is_first && (h.time <= p.time_told || h.time - p.time_told < gossiper_state::time_told_every.count()))
     return;
-  p.time_told = time;
+  p.time_told = std::max(p.time_told, h.time);
+  peer_time told{p.node, p.time_told, std::chrono::nanoseconds{std::exchange(p.round_trip, 0)}};
   for (const auto& user : self->state.time_users)
-    self->send(user, peer_time{node, time});
+    self->send(user, told);
 }
 
 caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::actor> listeners,
@@ -312,7 +319,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
           return;
         auto shows_life = s.paces->on_heartbeat(h, now(self));
         compare_clocks(self, from->second, h);
-        tell_time(self, h.from, from->second, h.time);
+        tell_time(self, from->second, h);
         tell_progress(self, from->second, h);
         if (shows_life)
           hear_sentinel(self, h);

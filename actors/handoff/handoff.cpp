@@ -339,7 +339,10 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         self->state.sessions.stop_waiting_for(x.node);
       },
       [self](const peer_liveness& x) { on_liveness(self, x); },
-      [self](const peer_time& x) { self->state.times[x.node] = x.time; },
+      [self](const peer_time& x) {
+        self->state.times[x.node] = x.time;
+        self->state.planner->set_round_trip(x.node, x.round_trip);
+      },
       [self](const ring_published& x) {
         auto& s = self->state;
         s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());

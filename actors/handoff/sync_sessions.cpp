@@ -36,6 +36,8 @@ void sync_sessions::finish(const session_ptr& s, const std::string& error) {
     ctx_.planner->failed(s->vnode);
     ctx_.env->log->debug("sync of bucket {} partition {} from {} stopped: {}", s->vnode.bucket, s->vnode.partition,
                          ctx_.env->name_of(s->from), error);
+  } else {
+    ctx_.planner->synced(s->vnode, s->from);
   }
   ctx_.soon([this] { start_sessions(); }); // There is room for the next one.
 }

@@ -149,7 +149,9 @@ int put(kv_options& options) {
 std::string check_quorum(const std::string& text) {
   bool number = !text.empty() && text.size() <= 2 &&
                 std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; }) && text[0] != '0';
-  return number || text == "all" || text == "quorum" || text == "one" ? "" : "must be all, quorum, one or a number";
+  return number || text == "all" || text == "quorum" || text == "local" || text == "one"
+             ? ""
+             : "must be all, quorum, local, one or a number";
 }
 
 void add_common(CLI::App& command, kv_options& options) {
@@ -165,7 +167,7 @@ void add_common(CLI::App& command, kv_options& options) {
 
 /// @param letter "r" or "w".
 void add_quorum_options(CLI::App& command, kv_options& options, const std::string& letter) {
-  auto help = "Replicas that must answer: all, quorum, one or a number (default: the bucket's " + letter + ")";
+  auto help = "Replicas that must answer: all, quorum, local, one or a number (default: the bucket's " + letter + ")";
   command.add_option("-" + letter, options.quorum, help)->check(check_quorum);
   command.add_option("--p" + letter, options.owners, "How many of them must be owners, not fallbacks")
       ->check(check_quorum);

@@ -25,7 +25,9 @@ result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const
                                            std::string_view text) {
   auto level = protocol::quorum_level::parse(text);
   if (!level)
-    return fail("ERR " + option + " is one, quorum, all or a number from 1 up");
+    return fail("ERR " + option + " is one, quorum, all, local or a number from 1 up");
+  if (level->is_local() && bucket.zones.n_per_zone == 0)
+    return fail("ERR " + option + " local needs replicas in each zone: bucket '" + bucket.name + "' has no n_per_zone");
   if (auto most = std::min(bucket.n, protocol::copies_max); !level->resolve(most, 1))
     return fail("ERR " + option + " is larger than the " + std::to_string(most) + " replicas of bucket '" +
                 bucket.name + "'");

@@ -62,8 +62,12 @@ std::optional<problem> read_level(const std::string& name, const std::string& te
   auto parsed = protocol::quorum_level::parse(text);
   auto most = std::min(bucket.n, protocol::copies_max);
   if (!parsed || !parsed->resolve(most, 1))
-    return make_problem("bad_parameter",
-                        fmt::format("{}={} (allowed: one, quorum, all, or 1 to {})", name, text.substr(0, 64), most));
+    return make_problem("bad_parameter", fmt::format("{}={} (allowed: one, quorum, all, local, or 1 to {})", name,
+                                                     text.substr(0, 64), most));
+  if (parsed->is_local() && bucket.zones.n_per_zone == 0)
+    return make_problem(
+        "bad_parameter",
+        fmt::format("{}=local needs replicas in each zone: bucket '{}' has no n_per_zone", name, bucket.name));
   level = *parsed;
   return std::nullopt;
 }

@@ -4,6 +4,7 @@
 #include "messages/peer.hpp"
 #include "protocol/link/link_loss.hpp"
 
+#include <chrono>
 #include <optional>
 #include <string>
 
@@ -50,6 +51,7 @@ struct peer_route {
 struct peer_time {
   node_id node{};
   int64_t time = 0;
+  std::chrono::nanoseconds round_trip{}; ///< The shortest since the last such message. 0: not known.
 };
 
 /// Gossiper -> node, coordinators: what a peer says of itself, and whether it is slow, when that changes.

@@ -1,5 +1,6 @@
 #include "protocol/link/reach.hpp"
 
+#include "protocol/ring/quorum_demand.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
@@ -31,21 +32,43 @@ size_t count_served(const ring& ring, const std::vector<vnode_id>& vnodes, const
                                            [&](vnode_id x) { return primary_serves(ring, x, up, has_majority); }));
 }
 
+struct local_reach {
+  bool reads = true, writes = true;
+};
+
+local_reach reach_in_zone(const ring& ring, const bucket& bucket, const std::vector<node_id>& owners,
+                          const std::set<node_id>& up, std::optional<node_id> from) {
+  if (!from)
+    return {};
+  auto is_met = [&](const zone_demand& zone) {
+    uint32_t local = 0;
+    for (size_t i = 0; i < owners.size() && local < zone.required; ++i)
+      local += !zone.is_remote(i) && up.count(owners[i]) > 0 ? 1 : 0;
+    return local >= zone.required;
+  };
+  owner_set set{ring, bucket, *from, owners};
+  return {is_met(read_demand(set).zone), is_met(write_demand(set).zone)};
+}
+
 } // namespace
 
-bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<node_id>& up) {
+bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<node_id>& up,
+                      std::optional<node_id> from) {
   if (bucket.has_primaries())
     return count_served(ring, strong_vnodes(ring, bucket), up) > 0;
   auto enough = std::min(bucket.r, bucket.w);
   if (bucket.sloppy && up.size() >= enough) // Others stand in for owners.
     return true;
-  for (uint32_t p = 0; p < ring.partitions(); ++p)
-    if (count_up(ring.owners_of(static_cast<partition_id>(p), bucket.n), up) >= enough)
+  for (uint32_t p = 0; p < ring.partitions(); ++p) {
+    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket.n);
+    auto zone = reach_in_zone(ring, bucket, owners, up, from);
+    if (auto live = count_up(owners, up); (live >= bucket.r && zone.reads) || (live >= bucket.w && zone.writes))
       return true;
+  }
   return false;
 }
 
-bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up) {
+bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up, std::optional<node_id> from) {
   if (bucket.has_primaries()) {
     auto vnodes = strong_vnodes(ring, bucket);
     return 2 * count_served(ring, vnodes, up) > vnodes.size();
@@ -54,9 +77,11 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
   if (up.size() < needed)
     return false;
   uint32_t served = 0;
-  for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p)
-    served +=
-        count_up(ring.owners_of(static_cast<partition_id>(p), bucket.n), up) >= (bucket.sloppy ? 1 : needed) ? 1 : 0;
+  for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p) {
+    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket.n);
+    auto zone = reach_in_zone(ring, bucket, owners, up, from);
+    served += count_up(owners, up) >= (bucket.sloppy ? 1 : needed) && zone.reads && zone.writes ? 1 : 0;
+  }
   return 2 * served > ring.partitions();
 }
 

@@ -8,11 +8,14 @@
 namespace crema::protocol {
 
 /// @param up members that can be asked, the node itself among them.
+/// @param from the coordinator, for local quorums. Without one, their smallest majority may come from any zones.
 /// @returns whether some key of the bucket can be read or written.
-bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<node_id>& up);
+bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<node_id>& up,
+                      std::optional<node_id> from = std::nullopt);
 
 /// Whether more than half of the bucket's partitions can be read and written, at the latest after a failover. Some lost
 /// partitions do not count, because a load balancer would then take every node out of service.
-bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up);
+bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up,
+                   std::optional<node_id> from = std::nullopt);
 
 } // namespace crema::protocol

@@ -22,6 +22,8 @@ std::optional<quorum_level> quorum_level::parse(std::string_view text) {
     return quorum_level{kind::quorum, 0};
   if (iequals(text, "all"))
     return quorum_level{kind::all, 0};
+  if (iequals(text, "local"))
+    return quorum_level{kind::local, 0};
   uint32_t number = 0;
   const auto* end = text.data() + text.size();
   auto [stopped, error] = std::from_chars(text.data(), end, number);                // No sign, no blanks,
@@ -37,6 +39,7 @@ std::optional<uint32_t> quorum_level::resolve(uint32_t n, uint32_t fallback) con
   case kind::one:
     return 1;
   case kind::quorum:
+  case kind::local:
     return n / 2 + 1;
   case kind::all:
     return n;

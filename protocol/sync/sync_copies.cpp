@@ -12,27 +12,26 @@ namespace crema::protocol {
 
 bool sync_planner::plan_owner(own_vnode& v, sync_plan& out) {
   bool all_known = true;
-  auto before = out.catch_ups.size();
-  std::vector<node_id> sources;
+  std::vector<node_id> logs, sources;
   for (const auto& [node, p] : peers_) {
     if (!p.linked || !has_news_for(node, v.note.id, v.note.clock))
       continue;
     all_known = false;
     if (v.behind.count(node) == 0)
-      out.catch_ups.push_back({v.note.id, node});
+      logs.push_back(node);
     if (const auto* note = mirrored(node, v.note.id); note->complete() || (note->whole() && all_closed(v)))
       sources.push_back(node);
   }
-  auto first = out.catch_ups.begin() + static_cast<std::ptrdiff_t>(before);
-  if (first != out.catch_ups.end()) // One at a time is begun.
-    std::rotate(first, first + static_cast<std::ptrdiff_t>(v.turn(static_cast<size_t>(out.catch_ups.end() - first))),
-                out.catch_ups.end());
-  // A copy only when nobody's log is left to learn from. Sources take turns, because one may be damaged.
-  auto needs_copy = !all_known && out.catch_ups.size() == before && !sources.empty();
+  auto needs_copy = logs.empty() && !sources.empty(); // A copy only when nobody's log is left to learn from.
+  for (auto node : nearest_first(v, std::move(logs), v.synced_rank)) // One at a time is begun.
+    out.catch_ups.push_back({v.note.id, node});
   if (needs_copy)
-    out.refills.push_back({v.note.id, sources[v.turn(sources.size())], true});
-  if (all_known)
+    plan_refill(v, std::move(sources), true, out);
+  if (all_known) {
     v.behind.clear();
+    v.failures_past = v.failures;
+    v.synced_rank.reset();
+  }
   if (v.note.state != vnode_state::catching_up)
     return all_known;
   if (!needs_copy && has_met_enough(v, v.asked, others_needed(v.note.id)))
@@ -112,6 +111,9 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
   uint32_t excused = 0;
   const auto& bucket = *ring_->find_bucket(v.note.id.bucket);
   auto owners = owners_of(v.note.id);
+  if (planted(bug::copy_meets_only_zone))
+    owners.erase(std::remove_if(owners.begin(), owners.end(), [this](node_id x) { return distances_.is_remote(x); }),
+                 owners.end());
   for (auto owner : owners) {
     const auto* note = note_of_linked(owner, v.note.id);
     if (owner == self_ || note == nullptr || note->role != vnode_role::owner || !v.note.clock.covers(note->clock) ||
@@ -181,7 +183,7 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   else if (!sources.empty() && waits_for_resume(v.note.id))
     return false;
   else if (!sources.empty())
-    out.refills.push_back({v.note.id, sources[v.turn(sources.size())], false});
+    plan_refill(v, sources, false, out);
   else if (v.note.state == vnode_state::unsure && unsure.count(self_) > 0 &&
            unsure.size() >= needed_for_bootstrap(v.note.id) &&
            !may_be_missed(incomplete, away, most_acknowledged(v.note.id))) {
@@ -190,7 +192,7 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
       v.bootstrapped_with = std::move(unsure);
   } else if (all_closed(v)) {
     if (!copies.empty())
-      out.refills.push_back({v.note.id, copies[v.turn(copies.size())], false});
+      plan_refill(v, copies, false, out);
     else if (unsure.size() < owners.size()) // The last source was lost during a refill, so no other will come.
       out.bootstraps.push_back({v.note.id});
   }

@@ -8,10 +8,13 @@
 namespace crema::protocol {
 
 sync_planner::sync_planner(node_id self, ring_ptr ring, std::chrono::nanoseconds lost_after)
-    : self_(self), ring_(std::move(ring)), lost_after_(lost_after) {}
+    : self_(self), ring_(std::move(ring)), lost_after_(lost_after) {
+  distances_.on_ring(*ring_, self_);
+}
 
 void sync_planner::on_ring(ring_ptr ring) {
   auto before = std::exchange(ring_, std::move(ring));
+  distances_.on_ring(*ring_, self_);
   for (auto& [id, v] : own_) {
     dirty_.insert(id);
     if (v.bootstrapped_with)
@@ -229,7 +232,8 @@ void sync_planner::found_behind(vnode_id vnode, node_id from) {
   auto v = own_.find(vnode);
   if (v == own_.end())
     return;
-  v->second.behind.insert(from);
+  if (v->second.behind.insert(from).second) // The catch-up fails, but its source is still good for a refill.
+    v->second.failures_past = v->second.failures + 1;
   dirty_.insert(vnode);
 }
 
@@ -304,6 +308,9 @@ timestamp sync_planner::newest_peer_time() const {
 // -- What follows from it -------------------------------------------------------------------------------------------
 
 sync_plan sync_planner::plan(std::chrono::nanoseconds now) {
+  constexpr std::chrono::seconds links_made_within{3};
+  first_plan_at_ = first_plan_at_.value_or(now);
+  is_starting_ = now < *first_plan_at_ + links_made_within;
   sync_plan out;
   auto all = floor();
   out.expired_ms = all ? all->wall_ms : 0;

@@ -7,6 +7,7 @@
 #include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode_record.hpp"
+#include "protocol/link/peer_distances.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/sync/settled_writes.hpp"
 
@@ -170,6 +171,7 @@ public:
 
   // Peers.
   void linked(node_id peer);
+  void set_round_trip(node_id peer, std::chrono::nanoseconds took) { distances_.set_round_trip(peer, took); }
   /// The next news for `peer` are all there is.
   void tell_all(node_id peer) { peers_[peer].tell_all = true; }
   void unlinked(node_id peer);
@@ -197,6 +199,8 @@ public:
   void refilled(vnode_id vnode);
   /// Something went wrong with a task of this vnode: the next time another peer is first, if there is one.
   void failed(vnode_id vnode);
+  /// A catch-up or a refill has ended without an error.
+  void synced(vnode_id vnode, node_id from);
   /// Something may have been on its way for long: a process stands still, and sends what it has to send when it goes
   /// on, or a large page is behind a slow link. The time in which gaps would have been filled begins anew.
   void gaps_may_fill();
@@ -291,6 +295,10 @@ private:
     };
     std::optional<checkpoint> waiting;
     size_t failures = 0;
+    size_t failures_past = 0; // Those that say nothing against the nearest sources any more.
+    /// The distance of the last source, until the vnode is level. Farther sources are next, or else a busy neighbour
+    /// could keep their writes out for ever.
+    std::optional<uint32_t> synced_rank;
     /// Whose turn it is of so many. The load is spread, and not by the remainder that shards go by; who failed is not
     /// next.
     size_t turn(size_t of) const { return ((note.id.partition * 0x9E3779B1U >> 16) + failures) % of; }
@@ -343,6 +351,11 @@ private:
   std::optional<times> floor() const;
   // These return whether nothing is left to do until something changes.
   bool plan_owner(own_vnode& v, sync_plan& out);
+  /// Empty while a nearer source is expected. @param beyond_rank sources up to this distance come last.
+  std::vector<node_id> nearest_first(const own_vnode& v, std::vector<node_id> sources,
+                                     std::optional<uint32_t> beyond_rank) const;
+  bool expects_nearer_source(vnode_id vnode, uint32_t rank) const;
+  void plan_refill(const own_vnode& v, std::vector<node_id> sources, bool behind, sync_plan& out) const;
   bool all_closed(const own_vnode& v) const;
   bool waits_for_resume(vnode_id vnode) const;
   bool plan_incomplete(own_vnode& v, sync_plan& out);
@@ -381,6 +394,9 @@ private:
   std::chrono::nanoseconds lost_after_;
   std::map<vnode_id, own_vnode> own_;
   std::map<node_id, peer_state> peers_;
+  peer_distances distances_;
+  std::optional<std::chrono::nanoseconds> first_plan_at_;
+  bool is_starting_ = true;
   std::map<node_id, times> times_;
   settled_writes known_here_;
   std::map<node_id, settled_writes> settled_; // As others told.

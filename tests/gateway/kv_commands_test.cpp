@@ -192,8 +192,10 @@ TEST(KvCommands, LevelsAreCheckedAgainstTheBucket) {
   dialogue d;
   EXPECT_EQ(d.call({"KV.GET", "k", "R", "4"}), "-ERR R is larger than the 3 replicas of bucket 'default'\r\n");
   EXPECT_EQ(d.call({"KV.PUT", "k", "v", "W", "4"}), "-ERR W is larger than the 3 replicas of bucket 'default'\r\n");
-  EXPECT_EQ(d.call({"KV.GET", "k", "R", "0"}), "-ERR R is one, quorum, all or a number from 1 up\r\n");
-  EXPECT_EQ(d.call({"KV.GET", "k", "R", "many"}), "-ERR R is one, quorum, all or a number from 1 up\r\n");
+  EXPECT_EQ(d.call({"KV.GET", "k", "R", "0"}), "-ERR R is one, quorum, all, local or a number from 1 up\r\n");
+  EXPECT_EQ(d.call({"KV.GET", "k", "R", "many"}), "-ERR R is one, quorum, all, local or a number from 1 up\r\n");
+  EXPECT_EQ(d.call({"KV.PUT", "k", "v", "W", "local"}),
+            "-ERR W local needs replicas in each zone: bucket 'default' has no n_per_zone\r\n");
   d.send({"KV.GET", "k", "r", "ONE"});
   EXPECT_EQ(d.port.open.at(0).request.read.level, level::one);
 }

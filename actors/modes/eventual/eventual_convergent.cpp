@@ -167,7 +167,7 @@ result<void> eventual_operation::on_plan(std::optional<convergent::write_plan> p
   return {};
 }
 
-/// The next step waits for all owners that are up, so that none of them falls behind.
+/// The next step waits for all owners that got this one, so that none of them falls behind.
 void eventual_operation::go_on_after_step() {
   if (answered || !convergent_->is_step || !put_ || !put_->replied() || !put_->done())
     return;
@@ -227,7 +227,7 @@ void eventual_operation::on_owner_behind(node_id owner) {
   ++counts_.early_deltas;
   if (x.sent_again.insert(owner).second)
     return send_delta(owner);
-  if (put_->replied())
+  if (put_->replied() || put_->is_spare(owner))
     return put_->refused(owner, errc::behind, *this);
   if (x.lagging.empty())
     context_.remind(*this);

@@ -13,6 +13,12 @@ std::vector<node_id> eventual_operation::could_have_been_asked(const protocol::s
   std::vector<node_id> nodes{nodes_.begin(), nodes_.begin() + static_cast<ptrdiff_t>(owners_)};
   if (missing.changing)
     nodes = context_.peers.ring().also_written(partition, *bucket);
+  if (missing.local) {
+    auto zone = demand_on(nodes, missing.changing).zone;
+    for (auto i = nodes.size(); i-- > 0;)
+      if (zone.is_remote(i))
+        nodes.erase(nodes.begin() + static_cast<ptrdiff_t>(i));
+  }
   if (!bucket->sloppy || missing.owners)
     return nodes;
   const auto& list = context_.peers.preference_list(partition, *bucket);
@@ -53,7 +59,10 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
   auto nodes = could_have_been_asked(missing);
   auto lacking = missing_nodes(nodes);
   auto detail = (lacking.empty() ? "" : ": " + lacking) + (refusal_.empty() ? "" : "; " + refusal_);
-  auto needed = fmt::format("needed {}{}{}", missing.needed, missing.owners ? " owners" : "",
+  auto needed = fmt::format("needed {}{}{}", missing.needed,
+                            missing.local    ? " owners in this zone"
+                            : missing.owners ? " owners"
+                                             : "",
                             missing.changing ? " of those that the key moves between" : "");
   const auto& config = context_.env->config;
   std::string text;

@@ -11,6 +11,8 @@ eventual_operation::eventual_operation(operation_context& context, request_state
       convergent_(bucket->is_convergent() ? std::make_unique<convergent_state>() : nullptr),
       at_(request.begins_with_read() || convergent_ ? stage::reading : stage::writing) {
   place();
+  if (request.write.is_local() && request.read.is_default()) // Clients cannot set R for a write that reads first.
+    request.read = request.write;
   if (request.context) {
     causal_context_ = std::move(*request.context);
     has_context_ = true;
@@ -33,6 +35,15 @@ void eventual_operation::reset_nodes() {
   refusal_.clear();
 }
 
+/// The quorum that the present stage needs. The search for a dot source stays in the zone if the write does.
+protocol::quorum_demand eventual_operation::demand_on(const std::vector<node_id>& nodes, bool is_beside) const {
+  protocol::owner_set set{context_.peers.ring(), *bucket, context_.env->self, nodes, is_beside};
+  if (!writing() && !looks_for_dot_source_)
+    return read_demand(set, request.read, request.read_owners);
+  auto of_write = write_demand(set, request.write, request.write_owners);
+  return writing() ? of_write : protocol::quorum_demand{1, 0, of_write.zone};
+}
+
 uint8_t eventual_operation::round() const {
   return static_cast<uint8_t>((rebased_ & 31) << 3 | static_cast<uint8_t>(at_));
 }
@@ -53,8 +64,6 @@ void eventual_operation::start() {
 void eventual_operation::look_for_dot_source() {
   at_ = stage::reading;
   looks_for_dot_source_ = true;
-  request.read = {protocol::quorum_level::kind::one};
-  request.read_owners = {};
   request.repair = protocol::read_repair::none;
 }
 
@@ -140,7 +149,7 @@ void eventual_operation::on_ring() {
   if (!writing())
     return read_again();
   rebased_ += put_->has_dot() ? 1 : 0;
-  auto owners = write_set_of(nodes_, bucket->w);
+  auto owners = present_owners();
   put_->rebase(owners, other_holders(), *this);
   if (auto dot_source = std::exchange(refused_as_stale_, std::nullopt))
     put_->refused(*dot_source, errc::stale_epoch, *this);
@@ -180,7 +189,8 @@ std::optional<node_id> eventual_operation::next_fallback() {
     return std::nullopt;
   const auto& list = context_.peers.preference_list(partition, *bucket);
   for (auto i = std::max(fallbacks_seen_, owners_); i < list.size(); ++i) {
-    if (!context_.peers.reachable(list[i]) || may_ask(list[i]))
+    if (!context_.peers.reachable(list[i]) || may_ask(list[i]) ||
+        (stays_in_zone_ && context_.peers.distances().is_remote(list[i])))
       continue;
     if (adds_data() &&
         context_.env->shared->disks.level_of(list[i]) >= protocol::disk_level::low) // Hints never fill a disk.

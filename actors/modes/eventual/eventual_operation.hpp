@@ -12,6 +12,7 @@
 #include "protocol/convergent/write.hpp"
 #include "protocol/modes/eventual/get_quorum.hpp"
 #include "protocol/modes/eventual/put_quorum.hpp"
+#include "protocol/ring/quorum_demand.hpp"
 
 #include <memory>
 #include <optional>
@@ -77,7 +78,7 @@ protected:
     existed_ = existed_ || !writes.empty();
   }
   bool all_have_it() const { return put_ && put_->has_dot() && put_->acks() == holders_; }
-  bool others_may_answer() const { return put_ && !put_->done(); }
+  bool others_may_answer() const { return put_ && !put_->done_nearby(); }
   size_t owners() const { return owners_; }
   dot given() const { return given_; }
   timestamp given_time() const { return time_; }
@@ -89,6 +90,7 @@ private:
   // eventual_operation.cpp: the transitions between stages, and the choice of nodes.
   void place();
   void reset_nodes();
+  protocol::quorum_demand demand_on(const std::vector<node_id>& nodes, bool is_beside) const;
   void go_on();
   void on_stale(node_id from);
   void send(node_id to, replica_op op);
@@ -97,6 +99,7 @@ private:
   // eventual_read.cpp
   void start_read();
   bool may_wait_for_disk() const;
+  bool gives_up_on_zone();
   void ask_for(node_id to, replica_op::kind what, bool by_clock);
   void judge_witnesses();
   void send_get(node_id to) override;
@@ -112,10 +115,12 @@ private:
   }
   /// A write passes over such a node as if it were down.
   bool lacks_room(node_id node) const;
-  protocol::write_set write_set_of(std::vector<node_id> nodes, uint32_t w) const;
+  protocol::write_set write_set_of(std::vector<node_id> nodes, bool is_beside) const;
+  protocol::write_set present_owners();
   protocol::write_set other_holders();
   void write_again(bool any_time);
   void send_delta(node_id to) override;
+  bool admit_spare_delta(node_id to) override;
   void reply_written() override;
 
   // eventual_amendment.cpp
@@ -194,11 +199,15 @@ private:
   std::optional<node_id> refused_as_stale_; // The dot source that has refused that epoch as stale.
   size_t fallbacks_seen_ = 0;               // How far next_fallback() is in the preference list.
   bool used_fallbacks_ = false;
+  bool stays_in_zone_ = false; // The quorum of the present stage is local.
+  bool met_behind_ = false;    // In this try, an owner lacked what the session has seen.
+  uint32_t tries_behind_ = 0;  // The number of earlier tries of which that is true.
+  bool zone_has_it_ = false;   // In this try, a local owner has answered.
   uint32_t incomplete_ = 0;    // Bit i: nodes_[i] has reported that its vnode is incomplete.
   bool met_full_disk_ = false; // A node has refused the write for lack of space.
   std::string refusal_;        // The reason that a node gave for its refusal.
 
-  protocol::monotonic asked_at_{}; // When the read began.
+  protocol::monotonic asked_at_{}; // When the read began, or the deltas were sent.
   uint32_t asked_late_ = 0;        // Bit i: nodes_[i] was asked after that.
   bool foreground_ = false;        // The reply waits for repairs.
   bool hedged_ = false;

@@ -14,29 +14,37 @@ using protocol::planted;
 
 void eventual_operation::start_read() {
   auto n = static_cast<uint32_t>(owners_);
-  auto required = request.read.resolve(n, std::min(bucket->r, n));
-  auto of_owners = request.read_owners.resolve(n, 0);
-  if ((!required || !of_owners) && !get_) // Else N has become smaller meanwhile, and all are asked.
+  // Only the first try refuses: later N has become smaller, and all are asked.
+  if (!get_ && (!request.read.resolve(n, 1) || !request.read_owners.resolve(n, 0)))
     return context_.refuse(*this, errc::no_quorum, fmt::format("R or PR is more than N {}", n));
-  of_owners = of_owners.value_or(n);
-  required = std::max(required.value_or(n), *of_owners);
+  auto [required, of_owners, zone] = demand_on(nodes_, false);
+  stays_in_zone_ = zone.stays;
   auto repair = request.repair.value_or(bucket->read_repair);
   foreground_ = repair == protocol::read_repair::foreground;
   auto may_ask_all = !convergent_ || request.what == client_request::kind::get;
-  get_.emplace(bucket->conflict, nodes_, context_.peers.reachable(nodes_), *required, *of_owners,
+  get_.emplace(bucket->conflict, nodes_, context_.peers.reachable(nodes_), required, of_owners,
                looks_for_dot_source_ || (may_ask_all && context_.gets % ask_all_every == 0), repair,
                context_.peers.awaited().among(nodes_));
-  auto compares =
-      *required == n || foreground_ || log || needs_each_object(); // These reads need each owner's own copy.
+  get_->set_zone(zone, gives_up_on_zone());
+  auto compares = required == n || foreground_ || log || needs_each_object(); // These reads need each owner's own copy.
   witnesses_.reset();
-  if (*required > 1 && !compares && counts_.vouched.is_worth_trying())
+  if (required > 1 && !compares && counts_.vouched.is_worth_trying())
     witnesses_.emplace();
   asked_at_ = context_.now;
   asked_late_ = 0;
   answerer_.reset();
-  if (n > *required)
+  if (n > required)
     context_.hedge_later(*this, asked_at_, true);
   get_->start(*this);
+}
+
+/// Called once per try of a local read. True if the owners of the zone lack what the session has seen. If one of them
+/// has it, the others first get some tries to learn from it.
+bool eventual_operation::gives_up_on_zone() {
+  constexpr protocol::tunable<uint32_t> local_tries_max{4, 1, 3};
+  tries_behind_ += std::exchange(met_behind_, false) ? 1 : 0;
+  auto may_learn_nearby = std::exchange(zone_has_it_, false);
+  return tries_behind_ > 0 && (!may_learn_nearby || tries_behind_ >= local_tries_max());
 }
 
 /// A replica refuses a read only after it has spent a part of the read timeout on others (read_queue.cpp), so a read
@@ -99,6 +107,8 @@ void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   using kind = replica_answer::kind;
   if (auto at = index_of(from); at < nodes_.size() && (asked_late_ >> at & 1) == 0)
     context_.peers.answered(from, context_.now - asked_at_);
+  if (stays_in_zone_ && answer.what != kind::refused && !context_.peers.distances().is_remote(from))
+    zone_has_it_ = true;
   if (answer.what == kind::object && !request.reads_values() && !convergent_) // An older node sends no outline.
     if (auto x = protocol::outline(answer.data))
       answer.data = std::move(*x);
@@ -115,6 +125,7 @@ void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
     get_->digest_received(from, answer.digest, *this);
   } else if (answer.what == kind::refused) {
     waits_for_disk_ = waits_for_disk_ || (answer.status == errc::busy && may_wait_for_disk());
+    met_behind_ = met_behind_ || answer.status == errc::behind;
     get_->failed(from, answer.status, *this);
   }
   judge_witnesses();

@@ -23,7 +23,7 @@ void eventual_operation::start_write() {
     std::rotate(nodes_.begin(), x, x + 1);
   get_.reset();
   at_ = stage::writing;
-  auto owners = write_set_of(nodes_, bucket->w);
+  auto owners = present_owners();
   // Fallbacks would keep the write for owners that cannot take it.
   auto with_room = std::count_if(nodes_.begin(), nodes_.end(), [this](node_id node) { return !lacks_room(node); });
   if (with_room < owners.required)
@@ -44,6 +44,12 @@ bool eventual_operation::lacks_room(node_id node) const {
          !planted(bug::reserve_ignored);
 }
 
+protocol::write_set eventual_operation::present_owners() {
+  auto owners = write_set_of(nodes_, false);
+  stays_in_zone_ = owners.zone.stays;
+  return owners;
+}
+
 /// Of whom a write needs a quorum beside that of the owners; they become nodes of the request.
 protocol::write_set eventual_operation::other_holders() {
   const auto& ring = context_.peers.ring();
@@ -56,12 +62,11 @@ protocol::write_set eventual_operation::other_holders() {
     if (!may_ask(node))
       add_node(node);
   holders_ = nodes_.size();
-  return write_set_of(std::move(nodes), bucket->beside().w);
+  return write_set_of(std::move(nodes), true);
 }
 
-/// What a write needs of these nodes. A number that the client gave may be of more owners than there are by now.
-protocol::write_set eventual_operation::write_set_of(std::vector<node_id> nodes, uint32_t w) const {
-  auto n = static_cast<uint32_t>(nodes.size());
+protocol::write_set eventual_operation::write_set_of(std::vector<node_id> nodes, bool is_beside) const {
+  auto demand = demand_on(nodes, is_beside);
   protocol::write_set result;
   result.reachable = context_.peers.reachable(nodes);
   for (size_t i = 0; i < nodes.size(); ++i)
@@ -69,8 +74,9 @@ protocol::write_set eventual_operation::write_set_of(std::vector<node_id> nodes,
       result.reachable[i] = false;
   result.awaited = context_.peers.awaited().among(nodes);
   result.nodes = std::move(nodes);
-  result.required_owners = request.write_owners.resolve(n, 0).value_or(n);
-  result.required = std::max(request.write.resolve(n, std::min(w, n)).value_or(n), result.required_owners);
+  result.required_owners = demand.required_owners;
+  result.required = demand.required;
+  result.zone = demand.zone;
   return result;
 }
 
@@ -79,12 +85,16 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
   if (answer.what == kind::given) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
+    asked_at_ = context_.now;
     delta_ = std::move(answer.data);
     if (!convergent_ || !convergent_->is_step)
       std::string().swap(request.value);       // From here on the delta carries it.
     rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // Further answers of the dot source belong to the earlier ring.
     put_->dot_given(from, answer.time, answer.durable, *this);
   } else if (answer.what == kind::written) {
+    if (context_.peers.distances().is_remote(from))
+      context_.peers.on_delta_answered(from, request_overhead + request.key.size() + delta_.size(),
+                                       context_.now - asked_at_);
     put_->acked(from, bucket->conflict == conflict_rule::lww ? answer.time : 0, *this);
   } else if (answer.what == kind::object && amends() && !put_->has_dot()) {
     amend_newer(answer.data);
@@ -151,6 +161,11 @@ void eventual_operation::send_delta(node_id to) {
   op.dot_counter = given_.counter;
   op.time = time_;
   send(to, std::move(op));
+}
+
+/// The step of a removal would have to wait for the answer (go_on_after_step).
+bool eventual_operation::admit_spare_delta(node_id to) {
+  return !(convergent_ && convergent_->is_step) && context_.peers.admit_spare_delta(to, context_.now);
 }
 
 void eventual_operation::reply_written() {

@@ -43,13 +43,29 @@ get_quorum::get_quorum(conflict_rule rule, std::vector<node_id> owners, const st
   }
 }
 
+void get_quorum::set_zone(const zone_demand& zone, bool passes_over_behind) {
+  if (zone.remote == 0)
+    return;
+  required_local_ = std::min(zone.required, required_);
+  has_spares_ = zone.stays;
+  passes_over_behind_ = passes_over_behind;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    nodes_[i].remote = zone.is_remote(i);
+    nodes_[i].spare = nodes_[i].remote && zone.stays;
+  }
+  auto is_local = [](const node& x) { return !x.remote; };
+  if (!std::is_partitioned(nodes_.begin(), nodes_.end(), is_local))
+    std::stable_partition(nodes_.begin(), nodes_.end(), is_local);
+}
+
 void get_quorum::start(get_outbox& out) {
   if (replied_)
     return;
   auto unreachable =
-      std::count_if(nodes_.begin(), nodes_.end(), [](const node& x) { return !x.reachable && !x.awaited; });
+      std::count_if(nodes_.begin(), nodes_.end(), [](const node& x) { return !x.reachable && !x.awaited && !x.spare; });
   for (; unreachable > 0; --unreachable)
     take_fallback(out);
+  leave_zone_if_short();
   if (missing(&node::may_answer).needed > 0)
     return fail(errc::no_quorum, out);
   uint32_t asked_already = 0;
@@ -90,12 +106,14 @@ void get_quorum::arrived(node_id from, get_outbox& out) {
     return;
   x->awaited = false;
   x->reachable = true;
-  if (!replied_)
+  if (!replied_ && !x->spare)
     ask(*x, what_is_wanted(), out);
 }
 
 void get_quorum::failed(node_id from, errc why, get_outbox& out) {
   auto* x = find(from);
+  if (x != nullptr && x->spare)
+    x->reachable = x->awaited = false;
   auto given_up = x != nullptr && std::exchange(x->awaited, false);
   if (given_up)
     x->reachable = true; // Then it has failed like any other.
@@ -108,6 +126,10 @@ void get_quorum::failed(node_id from, errc why, get_outbox& out) {
       take_fallback(out);
       x = find(from); // The nodes may have moved.
     }
+    if (why == errc::behind && passes_over_behind_ && x->owner && !x->remote && required_local_ > 0)
+      --required_local_;
+    if (why != errc::behind || passes_over_behind_)
+      leave_zone_if_short();
     if (missing(&node::may_answer).needed > 0)
       return fail(why == errc::incomplete ? errc::no_quorum : why, out);
     auto* other = x->wanted != asked::nothing || given_up ? unasked() : nullptr;
@@ -123,6 +145,13 @@ void get_quorum::hedge(get_outbox& out) {
   if (replied_)
     return;
   hedged_ = true;
+  if (planted(bug::hedge_leaves_zone)) {
+    required_local_ = 0;
+    leave_zone();
+    std::stable_partition(nodes_.begin(), nodes_.end(), [](const node& x) { return x.remote; });
+  }
+  if (required_local_ == 0 && unasked() == nullptr)
+    leave_zone();
   if (auto* x = unasked(); x != nullptr)
     ask(*x, asked::object, out);
   else if (std::none_of(nodes_.begin(), nodes_.end(), [](const node& o) { return o.has_object; }) &&
@@ -183,12 +212,15 @@ get_quorum::node* get_quorum::unasked() {
 /// What is not met if these nodes count; nothing is `needed` if all is.
 template <class Predicate>
 shortfall get_quorum::missing(Predicate counts) const {
-  uint32_t all = 0, owners = 0;
+  uint32_t all = 0, owners = 0, local = 0;
   for (const auto& x : nodes_) {
     auto one = std::invoke(counts, x);
     all += one ? 1 : 0;
     owners += one && x.owner ? 1 : 0;
+    local += one && x.owner && !x.remote ? 1 : 0;
   }
+  if (local < required_local_)
+    return {required_local_, local, true, false, true};
   if (all < required_)
     return {required_, all, false};
   return owners < required_owners_ ? shortfall{required_owners_, owners, true} : shortfall{};
@@ -205,7 +237,22 @@ void get_quorum::take_fallback(get_outbox& out) {
   }
 }
 
+void get_quorum::leave_zone() {
+  has_spares_ = false;
+  for (auto& x : nodes_)
+    x.spare = false;
+}
+
+/// Fallbacks alone would report most keys as missing, so they do not keep a read in the zone.
+void get_quorum::leave_zone_if_short() {
+  auto is_live_owner = [](const node& x) { return x.owner && x.may_answer(); };
+  if (has_spares_ &&
+      (missing(&node::may_answer).needed > 0 || std::none_of(nodes_.begin(), nodes_.end(), is_live_owner)))
+    leave_zone();
+}
+
 void get_quorum::ask(node& x, asked what, get_outbox& out) {
+  assert(!x.spare);
   x.wanted = what;
   if (what == asked::object)
     out.send_get(x.id);
@@ -321,8 +368,9 @@ void get_quorum::fail(errc why, get_outbox& out) {
   auto lacks = missing([&](const node& x) { return why == errc::no_quorum ? x.usable() : counts(x); });
   if (lacks.needed == 0)
     lacks.needed = required_;
-  lacks.had = static_cast<uint32_t>(std::count_if(
-      nodes_.begin(), nodes_.end(), [&](const node& x) { return counts(x) && (x.owner || !lacks.owners); }));
+  lacks.had = static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [&](const node& x) {
+    return counts(x) && (x.owner || !lacks.owners) && !(x.remote && lacks.local);
+  }));
   out.reply_failed(why, lacks);
 }
 

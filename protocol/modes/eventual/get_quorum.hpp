@@ -11,6 +11,9 @@
 //
 // An owner that is awaited, since its link is only being made, is asked as soon as it is there. It has no fallback:
 // that would know nothing of what the owner has.
+//
+// In a local quorum the owners in other zones are *spare*. They are asked only once the zone cannot make the quorum,
+// and never count as local owners.
 #pragma once
 
 #include "base/types.hpp"
@@ -59,6 +62,9 @@ public:
              uint32_t required_owners = 0, bool ask_all = false, read_repair repairs = read_repair::background,
              const std::vector<node_id>& awaited = {});
 
+  /// To be called before start().
+  /// @param passes_over_behind a remote owner may replace a local one that lacks what the client's session has seen.
+  void set_zone(const zone_demand& zone, bool passes_over_behind = false);
   /// Fewer nodes than required are reachable or awaited: reply_failed(no_quorum), and nothing is sent. To be called
   /// once.
   void start(get_outbox& out);
@@ -101,6 +107,7 @@ private:
   struct node {
     node_id id;
     bool owner = true; // Else a fallback.
+    bool remote = false, spare = false;
     bool reachable = false;
     bool awaited = false;          // Then not reachable.
     asked wanted = asked::nothing; // The most it was asked for.
@@ -110,8 +117,8 @@ private:
     uint64_t digest = 0;
     std::string object;
 
-    bool usable() const { return reachable && !failed; }
-    bool may_answer() const { return usable() || awaited; }
+    bool usable() const { return reachable && !failed && !spare; }
+    bool may_answer() const { return usable() || (awaited && !spare); }
     bool pending() const {
       return !failed && (wanted == asked::object ? !has_object : wanted == asked::digest && !has_digest);
     }
@@ -122,6 +129,8 @@ private:
   node* find(node_id id);
   node* unasked();
   void take_fallback(get_outbox& out);
+  void leave_zone();
+  void leave_zone_if_short();
   bool digests_agree() const;
   asked what_is_wanted() const;
   void ask(node& x, asked what, get_outbox& out);
@@ -142,6 +151,8 @@ private:
   std::vector<node> nodes_; // Owners, then the fallbacks that were taken.
   uint32_t required_;
   uint32_t required_owners_;
+  uint32_t required_local_ = 0;
+  bool has_spares_ = false, passes_over_behind_ = false;
   bool ask_all_;
   read_repair repairs_;
   bool hedged_ = false;

@@ -16,6 +16,9 @@ void put_quorum::take(const write_set& owners, const write_set& others) {
   assert(owners.required >= 1 && owners.required <= owners.nodes.size());
   assert(others.required <= others.nodes.size() && (others.required == 0) == others.nodes.empty());
   assert(owners.required_owners <= owners.required && others.required_owners <= others.required);
+  assert(owners.zone.required <= owners.required && others.zone.required <= others.required);
+  zone_ = planted(bug::remote_ack_counts) ? zone_demand{} : owners.zone;
+  other_zone_ = others.zone;
   required_ = owners.required;
   required_owners_ = owners.required_owners;
   required_others_ = others.required;
@@ -26,21 +29,47 @@ void put_quorum::take(const write_set& owners, const write_set& others) {
     auto awaited = std::find(set.awaited.begin(), set.awaited.end(), set.nodes[i]) != set.awaited.end();
     return set.reachable[i] ? state::idle : awaited ? state::awaited : state::unreachable;
   };
-  for (size_t i = 0; i < owners.nodes.size(); ++i)
+  for (size_t i = 0; i < owners.nodes.size(); ++i) {
     nodes_.push_back({owners.nodes[i], state_of(owners, i)});
+    nodes_.back().remote_owner = zone_.is_remote(i);
+  }
   for (size_t i = 0; i < others.nodes.size(); ++i) {
     if (auto* known = find(others.nodes[i]); known != nullptr) {
       known->other = true;
+      known->remote_other = other_zone_.is_remote(i);
       continue;
     }
     nodes_.push_back({others.nodes[i], state_of(others, i), false, true});
     nodes_.back().gives = false;
+    nodes_.back().remote_other = other_zone_.is_remote(i);
   }
 }
 
 void put_quorum::take_fallbacks(put_outbox& out) {
-  for (auto unreachable = count(state::unreachable); unreachable > 0; --unreachable)
+  auto is_missed = [this](const node& x) { return x.what == state::unreachable && !is_spare(x); };
+  for (auto missed = std::count_if(nodes_.begin(), nodes_.end(), is_missed); missed > 0; --missed)
     take_fallback(out);
+}
+
+/// A quorum that needs local owners gains nothing from remote ones.
+void put_quorum::leave_zone_if_short(put_outbox& out) {
+  if (!zone_.stays && !other_zone_.stays)
+    return;
+  auto lacks = missing([](const node& x) { return x.what == state::acked || may_ack(x); });
+  if (lacks.needed == 0 || lacks.local)
+    return;
+  zone_.stays = other_zone_.stays = false;
+  if (has_dot_)
+    send_deltas(out);
+}
+
+void put_quorum::send_deltas(put_outbox& out) {
+  for (auto& x : nodes_) {
+    if (x.what == state::idle && (!is_spare(x) || out.admit_spare_delta(x.id))) {
+      x.what = state::waiting;
+      out.send_delta(x.id);
+    }
+  }
 }
 
 void put_quorum::start(put_outbox& out) {
@@ -66,15 +95,10 @@ void put_quorum::rebase(const write_set& owners, const write_set& others, put_ou
   if (has_dot_) {
     if (known == nullptr)
       dot_source_ = 0;
-    for (size_t i = 0; i < nodes_.size(); ++i) {
-      if (nodes_[i].what != state::idle)
-        continue;
-      nodes_[i].what = state::waiting;
-      out.send_delta(nodes_[i].id);
-      if (std::any_of(before.begin(), before.end(),
-                      [&](const node& x) { return x.id == nodes_[i].id && x.what == state::acked; }))
-        nodes_[i].what = state::acked;
-    }
+    send_deltas(out);
+    for (const auto& old : before)
+      if (auto* x = find(old.id); x != nullptr && x->what == state::waiting && old.what == state::acked)
+        x->what = state::acked;
     take_fallbacks(out);
     return check_reachable(out);
   }
@@ -90,23 +114,26 @@ void put_quorum::rebase(const write_set& owners, const write_set& others, put_ou
 }
 
 /// The first that has not said that it is ahead; else the one that is the least ahead: what it gives is the least of a
-/// surprise to the others. Null: there is none.
+/// surprise to the others. Spare owners come last. Null: there is none.
 put_quorum::node* put_quorum::best_dot_source() {
+  auto place = [this](const node& x) { return std::pair{is_spare(x), x.ahead}; };
   node* best = nullptr;
   for (auto& x : nodes_)
-    if (x.what == state::idle && x.gives && (best == nullptr || x.ahead < best->ahead))
+    if (x.what == state::idle && x.gives && (best == nullptr || place(x) < place(*best)))
       best = &x;
   return best;
 }
 
 void put_quorum::ask_dot_source(put_outbox& out) {
   held_ = false;
+  leave_zone_if_short(out);
   if (missing([](const node& x) { return x.what == state::idle; }).needed > 0) {
     held_ = missing([](const node& x) { return x.what == state::idle || x.what == state::awaited; }).needed == 0;
     return held_ ? void() : fail(errc::no_quorum, out);
   }
   auto* best = best_dot_source();
-  if (best == nullptr) { // Owners that refused to give still take the delta: one node more has to.
+  // Owners that refused to give still take the delta: one node more has to.
+  if (best == nullptr || is_spare(*best)) {
     take_fallback(out);
     best = best_dot_source();
   }
@@ -138,12 +165,7 @@ void put_quorum::dot_given(node_id from, timestamp time, bool durable, put_outbo
   else if (durable)
     dot_source.what = state::acked;
   // Even after the reply (a timeout, say): the write happened, and the sooner every owner has it the better.
-  for (auto& x : nodes_) {
-    if (x.what == state::idle) {
-      x.what = state::waiting;
-      out.send_delta(x.id);
-    }
-  }
+  send_deltas(out);
   check_reachable(out); // By a newer ring there may be too few of them by now.
 }
 
@@ -156,7 +178,7 @@ void put_quorum::acked(node_id from, timestamp newer, put_outbox& out) {
   if (x == nullptr || !has_dot_ || (x->what != state::waiting && x->what != state::failed))
     return;
   x->what = state::acked;
-  if (!second_round_)
+  if (!second_round_ && !is_spare(*x))
     x->newer = newer;
   check_acked(out);
 }
@@ -169,7 +191,7 @@ void put_quorum::refused(node_id from, errc why, put_outbox& out) {
                    (!x->owner && why == errc::not_owner);
   if (has_dot_) {
     x->what = state::failed;
-    if (passes_on)
+    if (passes_on && !is_spare(*x))
       take_fallback(out);
     return check_reachable(out);
   }
@@ -206,7 +228,8 @@ void put_quorum::lost(node_id from, put_outbox& out) {
     return ask_dot_source(out);
   if (!has_dot_ && dot_source)
     return fail(errc::unknown_outcome, out);
-  take_fallback(out);
+  if (!is_spare(*x))
+    take_fallback(out);
   if (held_ && !replied_)
     return ask_dot_source(out);
   check_reachable(out);
@@ -219,10 +242,8 @@ void put_quorum::arrived(node_id from, put_outbox& out) {
   x->what = state::idle;
   if (held_ && !replied_)
     return ask_dot_source(out);
-  if (!has_dot_)
-    return; // It gets the delta like the others.
-  x->what = state::waiting;
-  out.send_delta(from);
+  if (has_dot_)
+    send_deltas(out);
 }
 
 void put_quorum::deadline_passed(put_outbox& out) {
@@ -236,6 +257,15 @@ void put_quorum::deadline_passed(put_outbox& out) {
 }
 
 bool put_quorum::done() const { return replied_ && count(state::waiting) == 0; }
+
+bool put_quorum::done_nearby() const {
+  return replied_ && std::none_of(nodes_.begin(), nodes_.end(),
+                                  [this](const node& x) { return x.what == state::waiting && !is_spare(x); });
+}
+
+bool put_quorum::is_spare(node_id id) const {
+  return std::any_of(nodes_.begin(), nodes_.end(), [&](const node& x) { return x.id == id && is_spare(x); });
+}
 
 uint32_t put_quorum::acks() const { return count(state::acked); }
 
@@ -252,15 +282,21 @@ uint32_t put_quorum::count(state what) const {
 /// What is not met if these nodes count; nothing is `needed` if all is.
 template <class Predicate>
 shortfall put_quorum::missing(Predicate counts) const {
-  uint32_t first = 0, owners = 0, second = 0, others = 0;
+  uint32_t first = 0, owners = 0, local_owners = 0, second = 0, others = 0, local_others = 0;
   for (const auto& x : nodes_) {
     if (!counts(x))
       continue;
-    first += x.owner || x.fallback() ? 1 : 0;
-    owners += x.owner ? 1 : 0;
-    second += x.other || x.fallback() ? 1 : 0;
-    others += x.other ? 1 : 0;
+    first += counts_as_owner(x) || x.fallback() ? 1 : 0;
+    owners += counts_as_owner(x) ? 1 : 0;
+    local_owners += x.owner && !x.remote_owner ? 1 : 0;
+    second += counts_as_other(x) || x.fallback() ? 1 : 0;
+    others += counts_as_other(x) ? 1 : 0;
+    local_others += x.other && !x.remote_other ? 1 : 0;
   }
+  if (local_owners < zone_.required)
+    return {zone_.required, local_owners, true, false, true};
+  if (local_others < other_zone_.required)
+    return {other_zone_.required, local_others, true, true, true};
   if (first < required_)
     return {required_, first, false, false};
   if (owners < required_owners_)
@@ -298,7 +334,9 @@ void put_quorum::fail(errc why, put_outbox& out) {
   if (lacks.needed == 0) // Enough nodes, but none of them gives dots.
     lacks.needed = required_;
   lacks.had = static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [&](const node& x) {
-    return x.what == state::acked && ((lacks.changing ? x.other : x.owner) || (x.fallback() && !lacks.owners));
+    if (x.what != state::acked || (lacks.local && (lacks.changing ? x.remote_other : x.remote_owner)))
+      return false;
+    return (lacks.changing ? counts_as_other(x) : counts_as_owner(x)) || (x.fallback() && !lacks.owners);
   }));
   out.reply_failed(why, lacks);
 }
@@ -340,6 +378,7 @@ void put_quorum::write_again(timestamp after, put_outbox& out) {
 }
 
 void put_quorum::check_reachable(put_outbox& out) {
+  leave_zone_if_short(out);
   // The dot source has been asked, so the write may have happened, or may yet.
   if (missing([](const node& x) { return x.what == state::acked || may_ack(x); }).needed > 0)
     fail(errc::unknown_outcome, out);

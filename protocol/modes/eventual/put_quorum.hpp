@@ -16,6 +16,9 @@
 //
 // An owner that is awaited, since its link is only being made, has no fallback: if there are not enough without it,
 // nothing is asked, or what has been written is not answered, before it is there or given up.
+//
+// In a local quorum the owners in other zones are *spare*: they get the delta if their link has room, but have no
+// fallback and are not waited for. They count only once the zone cannot make the quorum, and never as local owners.
 #pragma once
 
 #include "base/types.hpp"
@@ -38,6 +41,8 @@ public:
   virtual void send_put(node_id to, timestamp after, bool any_time) = 0;
   /// Send the delta (known since the dot was given) to `to`.
   virtual void send_delta(node_id to) = 0;
+  /// Asked before send_delta() to a spare owner. False leaves that owner to catch-up.
+  virtual bool admit_spare_delta(node_id /*to*/) { return true; }
   /// The next reachable node after the owners in the preference list, each once per request; nothing: there is none, or
   /// the bucket is strict.
   virtual std::optional<node_id> next_fallback() = 0;
@@ -54,6 +59,7 @@ struct write_set {
   uint32_t required = 0;          ///< How many must have the write (W).
   uint32_t required_owners = 0;   ///< How many of them must be in `nodes`, fallbacks not counted (PW).
   std::vector<node_id> awaited{}; ///< Those of `nodes` that are not reachable yet, and soon will be.
+  zone_demand zone{};
 };
 
 /// While owners change (docs/internals/membership.md) a write needs a quorum of two sets of nodes. Those that are only
@@ -110,6 +116,9 @@ public:
   bool replied() const { return replied_; }
   /// Replied, and nothing more is expected from anyone.
   bool done() const;
+  /// The same, apart from spare owners.
+  bool done_nearby() const;
+  bool is_spare(node_id id) const;
   bool has_dot() const { return has_dot_; }
   uint32_t acks() const;
   uint32_t fallback_acks() const;
@@ -125,13 +134,19 @@ private:
     bool other = false;  // One of the second set. Neither: a fallback.
     bool former = false; // Asked for a dot before a change, after which it is none of all these.
     bool gives = true;   // It has not refused to give a dot.
-    timestamp ahead = 0; // What it said in ahead(); 0: nothing.
-    timestamp newer = 0; // What it said in acked(), in the first round.
+    bool remote_owner = false, remote_other = false; // In another zone, by the table of that set.
+    timestamp ahead = 0;                             // What it said in ahead(); 0: nothing.
+    timestamp newer = 0;                             // What it said in acked(), in the first round.
 
     bool fallback() const { return !owner && !other && !former; }
   };
   void take(const write_set& owners, const write_set& others);
   void take_fallbacks(put_outbox& out);
+  bool counts_as_owner(const node& x) const { return x.owner && !(x.remote_owner && zone_.stays); }
+  bool counts_as_other(const node& x) const { return x.other && !(x.remote_other && other_zone_.stays); }
+  bool is_spare(const node& x) const { return (x.owner || x.other) && !counts_as_owner(x) && !counts_as_other(x); }
+  void leave_zone_if_short(put_outbox& out);
+  void send_deltas(put_outbox& out);
   template <class Predicate>
   shortfall missing(Predicate counts) const;
   uint32_t count(state what) const;
@@ -155,6 +170,7 @@ private:
   uint32_t required_others_ = 0;       // Of the second set; 0: there is none.
   uint32_t required_other_owners_ = 0; // And fallbacks do not count.
   uint32_t dot_source_ = 0;            // Index into nodes_.
+  zone_demand zone_, other_zone_;
   bool any_time_ = false;
   bool beyond_any_time_ = false;
   timestamp limit_ = 0; // In the first round: what is newer than this, no other node can be asked to go beyond.

@@ -38,4 +38,16 @@ TEST(Reach, ABucketThatReadsOneCopyIsServedByEachOwner) {
   EXPECT_TRUE(serves_a_key(ring, {node_id{0}}));
 }
 
+TEST(Reach, ALocalQuorumNeedsTheOwnersOfTheNodesZone) {
+  auto ring = four_nodes(false);
+  ring.members[2].zone = ring.members[3].zone = "b";
+  ring.owners.assign(8, {node_id{0}, node_id{2}, node_id{1}, node_id{3}});
+  auto& b = ring.buckets.front();
+  b.set({4, 2, 2, {2, true, true}});
+  std::set<node_id> up{node_id{0}, node_id{2}, node_id{3}};
+  EXPECT_FALSE(reaches_a_quorum(ring, b, up, node_id{0}));
+  EXPECT_FALSE(serves_bucket(ring, b, up, node_id{0}));
+  EXPECT_TRUE(serves_bucket(ring, b, {node_id{2}, node_id{3}}, node_id{2}));
+}
+
 } // namespace crema::protocol::reach_test
