@@ -40,6 +40,8 @@ bool is_gauge(std::string_view name) {
                                          "time_unconfirmed",
                                          "unfit",
                                          "members_slow",
+                                         "members_vacated",
+                                         "vacating_blocked",
                                          "links_too_slow",
                                          "vnodes",
                                          "vnodes_incomplete",
@@ -65,6 +67,26 @@ void add_member_metrics(const nlohmann::json& status, std::vector<MetricFamily>&
                           [](const auto& x) { return x.is_object() && x.value("state", nlohmann::json{}) == "up"; });
   all.push_back(gauge_of("crema_members", "Members of the cluster", static_cast<double>(members->size())));
   all.push_back(gauge_of("crema_members_up", "Members that are up, as this node sees it", static_cast<double>(up)));
+  auto expected = std::count_if(members->begin(), members->end(), [](const auto& x) {
+    return !x.contains("vacated") || config::text_in(x, "state") == "up";
+  });
+  all.push_back(gauge_of("crema_members_expected", "Members other than those that are vacated and down",
+                         static_cast<double>(expected)));
+}
+
+void add_zone_metrics(const nlohmann::json& status, std::vector<MetricFamily>& all) {
+  MetricFamily lag{
+      "crema_zone_lag_seconds", "For how long an owner in the zone has been behind", MetricType::Gauge, {}};
+  for (const auto& zone : config::list_in(status, "zones")) {
+    auto& metric = lag.metric.emplace_back();
+    metric.label = {{"zone", config::text_in(zone, "name")}};
+    metric.gauge.value = static_cast<double>(config::number_in(zone, "lag_ms")) / 1000;
+  }
+  if (lag.metric.empty())
+    return;
+  all.push_back(std::move(lag));
+  all.push_back(gauge_of("crema_zone_risks", "Zones whose loss would take the majority or a bucket's quorum",
+                         static_cast<double>(config::size_in(status, "zone_risks"))));
 }
 
 /// One value for each member, because a damaged or restarting node serves no metrics itself.
@@ -171,6 +193,7 @@ std::vector<MetricFamily> node_metrics(const std::string& status_json) {
         single_metric("crema_node_" + name, "Of the node's actors, as in /status", type, value.get<double>()));
   }
   add_member_metrics(status, all);
+  add_zone_metrics(status, all);
   add_incident_metrics(status, all);
   add_sync_metrics(status, all);
   add_size_metrics(status, all);

@@ -37,6 +37,8 @@ struct stats {
   std::vector<peer> peers;
   std::optional<protocol::unsettled_view> unsettled{};
   std::shared_ptr<const protocol::cluster_sizes> sizes{}; ///< Ring manager only.
+  std::map<node_id, std::string> vacating{};              ///< Ring manager only: protocol::vacating_outlook::notes.
+  std::map<node_id, std::chrono::nanoseconds> lags{};     ///< Handoff only.
   /// Coordinators only: the oldest requests whose primary has said what they wait for.
   struct waiting_request {
     vnode_id where;

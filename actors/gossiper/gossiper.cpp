@@ -193,7 +193,7 @@ void set_members(gossiper_self self, const protocol::ring& ring) {
     return;
   std::vector<node_id> others;
   for (const auto& m : ring.members)
-    if (m.id != env.self)
+    if (m.id != env.self && !m.is_vacated())
       others.push_back(m.id);
   clock->set_others(others);
 }

@@ -133,7 +133,7 @@ bool scrubber::is_upgraded_and_in_sync() {
   const auto& members = ctx_.ring->members;
   return protocol::roles_complete(*ctx_.ring) && std::all_of(members.begin(), members.end(), [this](const auto& m) {
            auto peer = ctx_.peers.find(m.id);
-           return m.id == ctx_.env->self ||
+           return m.id == ctx_.env->self || m.is_vacated() ||
                   (peer != ctx_.peers.end() && peer->second.version >= first_without_log_gaps);
          });
 }
@@ -174,7 +174,7 @@ void scrubber::begin_scrub_if_due() {
   const auto& members = ctx_.ring->members;
   auto all_there =
       ctx_.planner->incomplete() == 0 && std::all_of(members.begin(), members.end(), [this](const auto& m) {
-        return m.id == ctx_.env->self || ctx_.planner->is_linked(m.id);
+        return m.id == ctx_.env->self || m.is_vacated() || ctx_.planner->is_linked(m.id);
       });
   if (all_there || now - *scrub_due_ > scrub_postponed)
     begin_scrub({}, true, false);

@@ -40,8 +40,9 @@ stats sync_status::statistics() const {
                ctx_.planner->hints(),
                {},
                ctx_.planner->oldest_unsettled(now)};
+  result.lags = ctx_.planner->lags(now);
   for (const auto& m : ctx_.ring->members) {
-    if (m.id == ctx_.env->self)
+    if (m.id == ctx_.env->self || (m.is_vacated() && !ctx_.planner->is_linked(m.id)))
       continue;
     stats::peer p;
     p.id = m.id;

@@ -141,6 +141,7 @@ void on_ring(node_self self, protocol::ring_ptr ring) {
       peer_of(self, m.id);
   for (auto p = st.peers.begin(); p != st.peers.end();)
     p = st.ring->find(p->first) == nullptr && !p->second.linked ? st.peers.erase(p) : std::next(p);
+  st.zones.on_ring(*st.ring, now(self));
   if (st.options.ring_changed)
     st.options.ring_changed(st.ring);
   if (st.ring->find(st.env->self) == nullptr)
@@ -167,6 +168,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
   for (const auto& m : st.ring->members)
     if (m.id != st.env->self)
       peer_of(self, m.id);
+  st.zones.on_ring(*st.ring, st.started);
   drop_unexpected(self, st.env);
   self->set_down_handler([self](caf::down_msg& down) { on_child_down(self, down); });
   spawn_children(self);

@@ -4,6 +4,7 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
 #include "protocol/health/node_condition.hpp"
+#include "protocol/health/zone_lag.hpp"
 
 #include <fmt/format.h>
 
@@ -59,6 +60,7 @@ struct node_state {
   std::chrono::seconds look_next = look_first;
   std::map<node_id, size_t> places_tried;
 
+  protocol::zone_lag zones;
   protocol::fault_watch watch;
   lease_instant next_probe{}, lanes_asked{}, next_memory_warning{};
   std::string out_of_memory;        // Names the budgets that refuse writes; empty: none does.

@@ -12,6 +12,7 @@
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
+#include "protocol/topology/zone_risks.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -174,6 +175,8 @@ nlohmann::json status_json(node_self self) {
                        {"primaries", first[m.id]}});
     if (auto fault = st.facts.fault_of(m.id); !fault.empty())
       members.back()["unfit"] = std::move(fault);
+    if (m.is_vacated())
+      members.back()["vacated"] = true;
     if (!p.up)
       members.back()["down_ms"] = in_ms(now - p.down_since);
   }
@@ -248,6 +251,27 @@ void add_incidents(const node_state& st, nlohmann::json& status) {
       status["incidents"].push_back(
           {{"name", m.name}, {"repairs_24h", x.repairs}, {"restarts_1h", x.restarts}, {"damage", x.damage}});
   }
+}
+
+/// Adds how far each zone is behind, and what the loss of a zone would stop. @param s from the handoff actor.
+void add_zones(node_self self, nlohmann::json& status, const stats& s) {
+  const auto& st = self->state;
+  for (const auto& [name, x] : st.zones.by_zone(*st.ring, st.facts.up, s.lags, self->clock().now().time_since_epoch()))
+    status["zones"].push_back({{"name", name},
+                               {"members", x.members},
+                               {"members_up", x.up},
+                               {"primaries", x.primaries},
+                               {"not_in_sync", x.not_in_sync},
+                               {"lag_ms", in_ms(x.lag)}});
+  if (auto risks = protocol::zone_risks(*st.ring); !risks.empty())
+    status["zone_risks"] = std::move(risks);
+}
+
+/// Adds the time left, or the guard that holds, to each absent or vacated member.
+void add_vacating(nlohmann::json& status, const protocol::ring& ring, const stats& s) {
+  for (size_t i = 0; i < ring.members.size(); ++i)
+    if (auto note = s.vacating.find(ring.members[i].id); note != s.vacating.end())
+      status["members"][i]["vacating"] = note->second;
 }
 
 std::string names_of(const node_env& env, const std::vector<node_id>& nodes) {
@@ -365,10 +389,13 @@ void on_status(node_self self, const status_query& query) {
               for (const auto& [name, value] : s.counters)
                 all->sums[name] += value;
               add_waiting_requests(all->status, *ring, s);
+              add_vacating(all->status, *ring, s);
               if (s.sizes)
                 add_cluster_sizes(all->status, *ring, *s.sizes);
-              if (s.backlog)
+              if (s.backlog) {
                 all->status["stop_check"] = stop_check_json(self->state, *s.backlog);
+                add_zones(self, all->status, s);
+              }
               if (!s.peers.empty())
                 add_sync(all->status, *self->state.env, *self->state.ring, s);
               all->done();

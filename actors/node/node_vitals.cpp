@@ -1,7 +1,9 @@
 // The node actor takes the vital signs of the disk, the lanes and the ring. It waits for none of them.
 #include "actors/node/node_state.hpp"
 #include "base/text.hpp"
+#include "messages/sentinel_board.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
 
@@ -87,6 +89,14 @@ void check_budgets(node_state& st, lease_instant now) {
   }
 }
 
+void steer_sentinel_master(node_self self) {
+  auto& st = self->state;
+  auto preferred = protocol::preferred_masters(*st.ring);
+  auto& sentinel = st.env->shared.write().sentinel;
+  if (!preferred.empty() && sentinel && sentinel->change([&](sentinel_state& x) { x.choice.give_way_to(preferred); }))
+    self->send(st.gossiper, own_drain{st.drained}); // The gossiper then sends its heartbeats at once.
+}
+
 } // namespace
 
 void check_vitals(node_self self) {
@@ -100,6 +110,7 @@ void check_vitals(node_self self) {
   if (!board.probe_began)
     probe_disk(st, now);
   ask_lanes(self, now);
+  steer_sentinel_master(self);
   if (fault.why.empty()) // The log may be on a disk that hangs.
     check_budgets(st, now);
   if (fault == board.fault && board.directories == st.facts.directories &&

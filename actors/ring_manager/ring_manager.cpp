@@ -421,7 +421,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       [self](stats_request) -> caf::result<stats> {
         auto promise = self->make_response_promise<stats>();
         self->state.sizes->survey([self, promise]() mutable {
-          promise.deliver(stats{counters_of(self->state), {}, {}, {}, self->state.sizes->known()});
+          promise.deliver(
+              stats{counters_of(self->state), {}, {}, {}, self->state.sizes->known(), self->state.vacating.notes});
         });
         return promise;
       },

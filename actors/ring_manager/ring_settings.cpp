@@ -14,6 +14,9 @@ using commands::collection_support;
 
 /// The members that are not known to speak this version.
 std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t version) {
+  // All members could read such a ring. A node that has joined later may never meet the vacated ones.
+  if (version <= first_with_sites && st.ring().uses_sites())
+    return {};
   std::vector<node_id> behind;
   for (const auto& m : st.ring().members)
     if (m.state != protocol::member_state::gone &&
@@ -36,7 +39,8 @@ protocol::format_state state_of_format(const ring_manager_state& st, const proto
   auto is_up = [&st](node_id node) { return node == st.env->self || st.peers.count(node) > 0; };
   auto is_refused = format.has_fallback ? !behind.empty() || !protocol::cure_of_minority(st.ring(), is_up).empty()
                                         : std::any_of(behind.begin(), behind.end(), is_up);
-  auto all_up = std::all_of(st.ring().members.begin(), st.ring().members.end(), [&](auto& m) { return is_up(m.id); });
+  auto all_up = std::all_of(st.ring().members.begin(), st.ring().members.end(),
+                            [&](auto& m) { return is_up(m.id) || m.is_vacated(); });
   auto unless_refused = all_up ? collection_support::ready : collection_support::on_request;
   return {is_refused ? collection_support::refused : unless_refused, joined_names(st, behind)};
 }

@@ -28,7 +28,7 @@ constexpr size_t chain_max = 200;
 std::string id_in_cluster(const nlohmann::json& status, const char* field) {
   auto id = text_in(status, field);
   std::string unanswered;
-  for (const auto& m : members_in(status))
+  for (const auto& m : members_to_ask(status))
     if (auto told = id.empty() ? ask_at({m.where}, {"KV.STATUS"}, unanswered, std::chrono::seconds{2}) : std::nullopt)
       id = text_in(told->tree, field);
   return id;

@@ -69,7 +69,7 @@ std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::
       break;
     std::string ignored; // The reason is known.
     if (auto status = options.nodes.empty() ? ask_at({client->where()}, {"KV.STATUS"}, ignored) : std::nullopt)
-      for (const auto& m : members_in(status->tree))
+      for (const auto& m : members_to_ask(status->tree))
         search.also({m.where});
   }
   failed(search.why());

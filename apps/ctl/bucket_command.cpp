@@ -58,7 +58,7 @@ std::vector<std::string> wait_until_known(const ctl_options& options, uint64_t e
     std::vector<std::string> unaware;
     if (auto told = ask_at(options.where, {"KV.TOPOLOGY", "SHOW"}, why)) {
       for (const auto& m : list_in(told->tree, "members"))
-        if (number_in(m, "epoch") < epoch)
+        if (number_in(m, "epoch") < epoch && text_in(m, "state") != "vacated")
           unaware.push_back(text_in(m, "name"));
       if (unaware.empty() && number_in(told->tree, "epoch") >= epoch)
         return {};

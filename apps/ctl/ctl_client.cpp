@@ -38,6 +38,18 @@ std::vector<member> members_in(const nlohmann::json& told) {
   return members;
 }
 
+bool is_vacated_and_down(const nlohmann::json& entry) {
+  return entry.contains("vacated") && text_in(entry, "state") != "up";
+}
+
+std::vector<member> members_to_ask(const nlohmann::json& status) {
+  nlohmann::json expected{{"members", nlohmann::json::array()}};
+  for (const auto& m : list_in(status, "members"))
+    if (!is_vacated_and_down(m))
+      expected["members"].push_back(m);
+  return members_in(expected);
+}
+
 std::string dump(const nlohmann::json& tree) { return json_text(tree) + "\n"; }
 
 } // namespace crema::cli

@@ -62,6 +62,10 @@ struct member {
 };
 /// Of a node's status, or of the topology that it tells.
 std::vector<member> members_in(const nlohmann::json& told);
+/// True for a member in a status that is vacated and down. It may stay so for months, so no command waits for it.
+bool is_vacated_and_down(const nlohmann::json& entry);
+/// The other members of a status.
+std::vector<member> members_to_ask(const nlohmann::json& status);
 
 /// One line.
 std::string dump(const nlohmann::json& tree);

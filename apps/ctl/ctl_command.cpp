@@ -49,6 +49,7 @@ int status(const ctl_options& options) {
     add_topology(found->tree, topology->tree);
   drop_unused_settings(found->tree);
   show_sizes(found->tree);
+  show_sites(found->tree);
   if (!options.details)
     shorten_status(found->tree);
   drop_repetitions(found->tree);
@@ -117,7 +118,7 @@ int hints(const ctl_options& options) {
     return failed(why);
   auto all = nlohmann::json::array();
   auto code = exit_ok;
-  for (const auto& [name, where] : members_in(first->tree)) {
+  for (const auto& [name, where] : members_to_ask(first->tree)) {
     auto status = name == text_in(first->tree, "node") ? first : status_of({where}, why);
     if (!status) {
       code = failed(fmt::format("cannot query {}: {}", name, why));
@@ -195,7 +196,7 @@ int sync_point(const ctl_options& options) {
     return failed(why);
   member_tasks members;
   std::string unknown; // Members that cannot tell what they have.
-  for (const auto& m : members_in(first->tree))
+  for (const auto& m : members_to_ask(first->tree))
     if (const auto& error = members.emplace_back(m, std::vector<std::string>{"KV.SYNCPOINT"}).error(); !error.empty()) {
       unknown += fmt::format("{} cannot be asked, so its unreplicated writes are not covered: {}\n", m.name, error);
       members.pop_back();
@@ -228,6 +229,9 @@ int sync_point(const ctl_options& options) {
   if (waits())
     std::cerr << fmt::format("not reached within {} s:\n{}", options.timeout_s, lacking(members));
   std::cerr << unknown;
+  for (const auto& m : list_in(first->tree, "members"))
+    if (is_vacated_and_down(m))
+      std::cerr << harmless(text_in(m, "name")) << " is vacated and down, so writes that only it has are not covered\n";
   return reached ? exit_ok : exit_failure;
 }
 
@@ -277,7 +281,7 @@ int repair(const ctl_options& options) {
   if (options.order == "start" && !options.partition.empty())
     words.insert(words.end(), {"PARTITION", options.partition});
   member_tasks members;
-  for (const auto& m : members_in(first->tree))
+  for (const auto& m : members_to_ask(first->tree))
     members.emplace_back(m, words);
   if (options.order == "start")
     watch_repair(members, !options.json);

@@ -32,7 +32,7 @@ int show_events(const ctl_options& options) {
   std::map<std::pair<uint64_t, std::string>, nlohmann::json> by_time_and_node;
   std::string gaps;
   auto has_answer = false;
-  for (const auto& m : members_in(status->tree)) {
+  for (const auto& m : members_to_ask(status->tree)) {
     auto told = ask_at({m.name == text_in(status->tree, "node") ? status->from : m.where}, {"KV.EVENTS"}, why);
     if (!told) {
       auto is_older = why.rfind("unknown command", 0) == 0;

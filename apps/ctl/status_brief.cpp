@@ -1,6 +1,7 @@
 #include "apps/ctl/status_brief.hpp"
 
 #include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/status_table.hpp"
 #include "base/text.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/topology/topology_costs.hpp"
@@ -110,6 +111,28 @@ void show_sizes(json& status) {
   }
   status["buckets"] = buckets;
   status["members"] = members;
+}
+
+void show_sites(json& status) {
+  auto zones = list_in(status, "zones");
+  status.erase("zones");
+  for (auto& zone : zones)
+    if (zones.size() > 1 && zone.is_object()) {
+      zone["lag"] = format_duration(number_in(zone, "lag_ms"));
+      zone.erase("lag_ms");
+      status["zones"].push_back(zone);
+    }
+  auto notes = json::array();
+  if (auto members = status.find("members"); members != status.end() && members->is_array())
+    for (auto& m : *members)
+      if (m.is_object()) {
+        if (m.contains("vacating"))
+          notes.push_back(text_in(m, "name") + " " + text_in(m, "vacating"));
+        m.erase("vacating");
+        m.erase("vacated"); // The column `state` says it.
+      }
+  if (!notes.empty())
+    status["vacating"] = std::move(notes);
 }
 
 void drop_unused_settings(json& status) {

@@ -12,5 +12,7 @@ void shorten_status(nlohmann::json& status);
 void drop_unused_settings(nlohmann::json& status);
 /// Leaves each advice in one place, and joins the rows of strong buckets that are in the same trouble.
 void drop_repetitions(nlohmann::json& status);
+/// Puts the lag of zones into words, and gives the notes on vacating lines of their own.
+void show_sites(nlohmann::json& status);
 
 } // namespace crema::cli

@@ -135,7 +135,8 @@ std::string format_status(const json& status) {
       rows.push_back({name, config::text_of(value)});
   }
   auto text = format_table(rows);
-  for (const auto& name : ordered_names(nested, {"incidents", "members", "buckets", "strong", "sync"})) {
+  for (const auto& name : ordered_names(
+           nested, {"incidents", "members", "vacating", "zones", "zone_risks", "buckets", "strong", "sync"})) {
     const auto& value = status[name];
     text += "\n" + harmless(name) + "\n" + (value.is_array() ? format_list(value) : format_lines(value));
   }

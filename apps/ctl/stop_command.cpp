@@ -56,7 +56,7 @@ stop_answer ask_members_about_stop(const std::vector<address>& where) {
   if (!first)
     return {why};
   why = obstacle_at(*first);
-  for (const auto& m : members_in(first->tree))
+  for (const auto& m : members_to_ask(first->tree))
     if (why.empty() && m.name != text_in(first->tree, "node")) {
       std::string error;
       auto status = ask_at({m.where}, {"KV.STATUS"}, error);

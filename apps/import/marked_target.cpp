@@ -52,7 +52,7 @@ result<void> marked_target::open() {
     if (auto version = config::number_in(x, "message_version"); version != 0 && version < first_with_transactions)
       crosses_partitions_ = false;
   auto addresses = nodes_to_ask(options_.nodes);
-  for (const auto& x : members_in(status->tree))
+  for (const auto& x : members_to_ask(status->tree))
     if (std::find(addresses.begin(), addresses.end(), x.where) == addresses.end())
       addresses.push_back(x.where);
   collections_.emplace(nodes_.emplace(addresses, std::chrono::seconds{options_.patience_s}, options_.rate));

@@ -78,7 +78,7 @@ bool pipeline::learn_buckets() {
 void pipeline::learn(const nlohmann::json& status) {
   if (by_default_) {
     nodes_ = nodes_to_ask({});
-    for (const auto& m : members_in(status))
+    for (const auto& m : members_to_ask(status))
       if (std::find(nodes_.begin(), nodes_.end(), m.where) == nodes_.end())
         nodes_.push_back(m.where);
   }

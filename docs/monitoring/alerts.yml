@@ -121,9 +121,10 @@ groups:
           docs: docs/guide/troubleshooting.md#a-full-disk
 
       - alert: CremaNodesDown
-        # Two or more, or all that there are, or the job has no targets.
+        # Two or more that are not vacated, or all that there are, or the job has no targets.
         expr: |
           sum without (instance) (up{job="crema"}) < count without (instance) (up{job="crema"}) - 1
+              unless sum without (instance) (up{job="crema"}) >= max without (instance) (crema_members_expected) - 1
             or sum without (instance) (up{job="crema"}) == 0
             or absent(up{job="crema"}) - 1
         for: 2m
@@ -185,7 +186,7 @@ groups:
 
       - alert: CremaNotWatched
         # Of members that have no target nobody hears when they are down.
-        expr: max without (instance) (crema_members) > count without (instance) (up{job="crema"})
+        expr: max without (instance) (crema_members_expected or crema_members) > count without (instance) (up{job="crema"})
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -213,6 +214,35 @@ groups:
             replace it with `crema ctl plan replace`.
           docs: docs/guide/change-the-cluster.md#remove-or-replace-a-node
 
+      - alert: CremaVacatingBlocked
+        expr: max without (instance) (crema_node_vacating_blocked) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The copies of an absent member cannot be restored: `crema ctl status` shows the reason under vacating.
+          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+
+      - alert: CremaMemberVacated
+        expr: max without (instance) (crema_node_members_vacated) > 0
+        for: 1d
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            A member has been vacated for a day, and tombstones wait for it: start it, or give it up with `crema ctl plan remove`.
+          docs: docs/guide/change-the-cluster.md#remove-or-replace-a-node
+
+      - alert: CremaZoneLags
+        # The lag starts again whenever the zone has got the writes that it was measured by.
+        expr: max without (instance) (max_over_time(crema_zone_lag_seconds{zone!=""}[5m])) > 60
+        for: 20m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            Zone {{ $labels.zone }} is {{ $value | humanizeDuration }} behind: see with `crema ctl status` whether its members are up,
+            and check the link to it.
+          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+
       - alert: CremaMemberRepaired
         expr: max without (instance) (crema_member_repairs) > 0
         labels: {severity: ticket}
@@ -235,7 +265,8 @@ groups:
         # All nodes answer Prometheus, but one does not hear another, or has not heard it since its own start.
         expr: |
           (crema_sync_heard_seconds > 180 or (crema_sync_it_lacks_writes unless crema_sync_heard_seconds))
-            unless ignoring (instance, peer) up{job="crema"} == 0
+            unless ignoring (instance, peer) (count without (instance) (up{job="crema"} == 0)
+              unless sum without (instance) (up{job="crema"}) >= max without (instance) (crema_members_expected))
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -259,7 +290,9 @@ groups:
         # No news while a member is down or being filled. One that comes back has half an hour to catch up.
         expr: |
           max without (instance) (crema_node_oldest_difference_ms) / 1000 > 15 * 60
-            unless count without (instance) (up{job="crema"} == 0 or crema_node_vnodes_incomplete > 0)
+            unless count without (instance) (crema_node_vnodes_incomplete > 0)
+            unless (count without (instance) (up{job="crema"} == 0)
+              unless sum without (instance) (up{job="crema"}) >= max without (instance) (crema_members_expected))
         for: 30m
         labels: {severity: ticket}
         annotations:
@@ -271,7 +304,9 @@ groups:
       - alert: CremaStrongOwnersLag
         expr: |
           sum without (instance) (crema_node_strong_owners_lagging) > 0
-            unless count without (instance) (up{job="crema"} == 0 or crema_node_vnodes_incomplete > 0)
+            unless count without (instance) (crema_node_vnodes_incomplete > 0)
+            unless (count without (instance) (up{job="crema"} == 0)
+              unless sum without (instance) (up{job="crema"}) >= max without (instance) (crema_members_expected))
         for: 30m
         labels: {severity: ticket}
         annotations:

@@ -30,7 +30,12 @@ sentinel_topology topology_for(call& c, std::string_view name, bool wants_replic
 
 unexpected no_master() { return fail("NOQUORUM this node knows no member that can serve clients: ask another node"); }
 
-size_t majority_of_members(const sentinel_topology& all) { return all.view.nodes.size() / 2 + 1; }
+size_t majority_of_members(const sentinel_topology& all) {
+  const auto& nodes = all.view.nodes;
+  return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [](const auto& x) { return !x.is_vacated; })) /
+             2 +
+         1;
+}
 
 void write_sentinel_fields(call& c, const instance_fields& fields) {
   c.reply.map(fields.size());

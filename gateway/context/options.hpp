@@ -53,8 +53,10 @@ struct cluster_view {
     std::string name, host;
     uint16_t resp_port = 0;
     node_id id{};
+    bool is_vacated = false;
     friend bool operator==(const node& a, const node& b) {
-      return a.name == b.name && a.host == b.host && a.resp_port == b.resp_port && a.id == b.id;
+      return a.name == b.name && a.host == b.host && a.resp_port == b.resp_port && a.id == b.id &&
+             a.is_vacated == b.is_vacated;
     }
   };
   std::vector<protocol::bucket> buckets; ///< Not empty. Connections start in the one with db 0, or the first.

@@ -15,7 +15,8 @@ std::vector<node_id> scan_cursors::holders(uint64_t cursor, const cluster_view& 
   constexpr size_t copies = 3;
   std::set<std::pair<uint64_t, node_id>> by_distance;
   for (const auto& node : view.nodes)
-    by_distance.emplace((to_index(node.id) - (cursor >> issuer_shift)) % issuers, node.id);
+    if (auto distance = (to_index(node.id) - (cursor >> issuer_shift)) % issuers; distance == 0 || !node.is_vacated)
+      by_distance.emplace(distance, node.id);
   std::vector<node_id> nearest;
   for (const auto& [distance, node] : by_distance)
     if (distance == 0 || nearest.size() < copies)

@@ -70,7 +70,7 @@ std::string addresses_for_clients(const ring& ring, const node_facts& facts, con
 std::string cure_of_faults(const ring& ring, const node_facts& facts) {
   std::string text;
   for (const auto& m : ring.members)
-    if (auto why = facts.fault_of(m.id); !why.empty())
+    if (auto why = facts.fault_of(m.id); !why.empty() && !m.is_vacated())
       append_part(text, "; ", m.name + " to recover or to be replaced (" + why + ")");
   return text;
 }
@@ -78,7 +78,7 @@ std::string cure_of_faults(const ring& ring, const node_facts& facts) {
 std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::string& strong_outage) {
   std::string missing;
   for (const auto& m : ring.members)
-    if (auto down = facts.down.find(m.id); down != facts.down.end())
+    if (auto down = facts.down.find(m.id); down != facts.down.end() && !m.is_vacated())
       append_part(missing, ", ", m.name + " (" + down->second + ")");
   if (!missing.empty())
     return "no quorum: cannot reach " + missing;
@@ -179,8 +179,10 @@ node_condition assess(const ring& ring, const node_facts& facts) {
     auto counted = b.has_primaries()                   ? able_in(ring, b, facts, able)
                    : b.durability == durability::fsync ? fit
                                                        : facts.up;
-    serves_a_key = serves_a_key || reaches_a_quorum(ring, b, counted);
-    if (serves_bucket(ring, b, counted))
+    auto lacking = me != nullptr ? count_without_local_quorum(ring, b, me->zone, counted) : 0;
+    auto zone_serves_nothing = lacking == ring.partitions() && b.zones.local_r && b.zones.local_w;
+    serves_a_key = serves_a_key || (!zone_serves_nothing && reaches_a_quorum(ring, b, counted));
+    if (2 * lacking < ring.partitions() && serves_bucket(ring, b, counted))
       continue;
     const auto& cure = x.unserved[b.id] =
         b.has_primaries() ? cure_of_bucket(ring, b, facts) : cure_of_faults(ring, facts);

@@ -11,7 +11,9 @@ std::vector<event> events_between(const ring& before, const ring& after, node_id
   if (me == nullptr)
     return events;
   if (const auto* was = before.find(self); me->votes() && (was == nullptr || !was->votes()))
-    events.push_back({event_kind::topology, me->name + " has joined the cluster"});
+    events.push_back(
+        {event_kind::topology,
+         me->name + (was != nullptr && was->is_vacated() ? " is no longer vacated" : " has joined the cluster")});
 
   struct takeover {
     size_t partitions = 0;

@@ -1,6 +1,7 @@
 #include "protocol/health/stop_check.hpp"
 
 #include "base/text.hpp"
+#include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
@@ -36,7 +37,7 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
                                     const std::map<node_id, uint64_t>& epochs) {
   auto able = facts.able(ring);
   for (const auto& m : ring.members) {
-    if (m.id == facts.self)
+    if (m.id == facts.self || m.is_vacated())
       continue;
     auto epoch = epochs.find(m.id);
     if (epoch == epochs.end())
@@ -73,20 +74,22 @@ std::string replica_obstacle_to_stop(const ring& ring, const node_facts& facts, 
   for (const auto& m : ring.members)
     if (backlog.behind.count(m.id) > 0)
       return m.name + " is catching up";
+  auto some_have_room = std::any_of(ring.members.begin(), ring.members.end(), [&facts](const member& m) {
+    return !m.is_vacated() && facts.exhausted.count(m.id) == 0;
+  });
   for (const auto& m : ring.members)
-    if (facts.exhausted.count(m.id) > 0 && facts.exhausted.size() < ring.members.size())
+    if (facts.exhausted.count(m.id) > 0 && !m.is_vacated() && some_have_room)
       return m.name + " takes no writes, because its disk is full";
   return {};
 }
 
 std::string warning_of_stop(const ring& ring) {
-  auto members = static_cast<uint32_t>(ring.members.size());
+  auto members =
+      std::count_if(ring.members.begin(), ring.members.end(), [](const member& m) { return !m.is_vacated(); });
   std::vector<std::string> names;
-  for (const auto& b : ring.buckets) {
-    auto needed = b.has_primaries() ? b.min_in_sync_of(b.n) : std::max(b.r, b.w);
-    if (needed >= std::min<uint32_t>(b.n, members) || (b.has_primaries() && members < 3))
+  for (const auto& b : ring.buckets)
+    if (needs_all_copies(ring, b) || (b.has_primaries() && members < 3))
       names.push_back(b.name);
-  }
   return names.empty() ? "" : "requests to these buckets can fail while any node is stopped: " + joined(names);
 }
 
@@ -95,7 +98,9 @@ std::string warning_of_stop(const ring& ring) {
 stop_check check_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
                       const std::map<node_id, uint64_t>& epochs, const backlog_report& backlog) {
   stop_check found;
-  found.cluster = found.node = own_obstacle_to_stop(ring, facts, condition, backlog);
+  found.node = own_obstacle_to_stop(ring, facts, condition, backlog);
+  if (const auto* me = ring.find(facts.self); me == nullptr || !me->is_vacated())
+    found.cluster = found.node;
   if (found.cluster.empty())
     found.cluster = member_obstacle_to_stop(ring, facts, epochs);
   if (found.cluster.empty())

@@ -38,6 +38,20 @@ bool master_choice::depose() {
   return true;
 }
 
+void master_choice::give_way_to(const std::set<node_id>& preferred) {
+  uint64_t next = 0;
+  auto is_ahead = false;
+  for (const auto& [peer, note] : peers_) {
+    take_if_lower(note.ticket, next);
+    is_ahead = is_ahead || (preferred.count(peer) > 0 && note.ticket > own_.ticket);
+  }
+  if (!is_ahead || preferred.count(self_) > 0 ||
+      (master_ == own_.ticket && preferred.count(holder_of_ticket(next)) == 0))
+    return;
+  own_.ticket = 0;
+  update();
+}
+
 std::optional<node_id> master_choice::master() const {
   return master_ != 0 ? std::optional{holder_of_ticket(master_)} : std::nullopt;
 }

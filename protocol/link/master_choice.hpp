@@ -6,7 +6,8 @@
 // tickets of its predecessors: they draw new ones when they return. Notes travel with the heartbeats.
 //
 // Invariant: once the notes have arrived, nodes that hear the master, or hear a node that does, name the same master.
-// It stays the master for as long as it serves and its successor hears it, directly or through one other node.
+// It stays the master for as long as it serves and its successor hears it, directly or through one other node,
+// unless it gives way.
 #pragma once
 
 #include "base/types.hpp"
@@ -14,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <tuple>
 
 namespace crema::protocol {
@@ -45,6 +47,9 @@ public:
   void lose(node_id peer);
   /// Invalidates the master's ticket. @returns false, and does nothing, if no other node could take over.
   bool depose();
+  /// Unless this node is one of `preferred`, it draws a ticket behind theirs. The master does so last, so that clients
+  /// move only once. To be called at intervals.
+  void give_way_to(const std::set<node_id>& preferred);
 
   const master_note& note() const { return own_; }
   node_standing standing() const { return standing_; }

@@ -15,4 +15,9 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
 /// partitions do not count, because a load balancer would then take every node out of service.
 bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up);
 
+/// The number of partitions whose owners in this zone have no majority up. 0 unless the bucket has a strict local
+/// quorum.
+uint32_t count_without_local_quorum(const ring& ring, const bucket& bucket, const std::string& zone,
+                                    const std::set<node_id>& up);
+
 } // namespace crema::protocol

@@ -53,7 +53,11 @@ void sync_backlog::update(node_id self, const ring& ring, const sync_planner& pl
     return;
   auto is_stale = std::any_of(up_.begin(), up_.end(), [&ring](const auto& x) { return x.second.epoch > ring.epoch; });
   has_caught_up_ = !is_stale && behind_.count(self) == 0 && planner.incomplete() == 0;
-  is_confirmed_ = has_caught_up_ && 2 * (up_.size() + 1) > ring.members.size();
+  size_t up = 0, down = 0;
+  for (const auto& m : ring.members)
+    if (!m.is_vacated())
+      ++(m.id == self || up_.count(m.id) > 0 ? up : down);
+  is_confirmed_ = has_caught_up_ && up > down;
 }
 
 backlog_report sync_backlog::report(node_id self, const sync_planner& planner) const {

@@ -220,6 +220,8 @@ public:
   /// For how long some write of an own owner vnode has been known to one node and not to all owners, as far as they
   /// told; 0: they are level. For status.
   std::chrono::nanoseconds oldest_difference(std::chrono::nanoseconds now) const;
+  /// The same for each owner that lacks a write.
+  std::map<node_id, std::chrono::nanoseconds> lags(std::chrono::nanoseconds now) const;
   /// Of the vnodes of this node.
   std::optional<unsettled_view> oldest_unsettled(std::chrono::nanoseconds now) const;
   /// Dots that some linked peer has and this node's vnode of the same name lacks; for status.
@@ -314,6 +316,12 @@ private:
     /// Dots that all the time since then some owner is not known to have, or this node lacks.
     dot_clock uneven;
     std::chrono::nanoseconds uneven_since{};
+    /// The same for each owner that is behind.
+    struct lacked_dots {
+      dot_clock dots;
+      std::chrono::nanoseconds since{};
+    };
+    std::map<node_id, lacked_dots> lacked{};
   };
   struct peer_state {
     bool linked = false;

@@ -7,15 +7,22 @@
 namespace crema::protocol {
 
 void sync_planner::note_difference(own_vnode& v, std::chrono::nanoseconds now) const {
-  auto uneven = known_anywhere(v);
-  auto level = v.note.whole() ? v.note.clock : dot_clock{};
+  const auto known = known_anywhere(v);
+  auto uneven = known;
+  if (v.note.whole())
+    uneven.subtract(v.note.clock);
+  auto before = std::exchange(v.lacked, {});
   for (auto owner : holders_of(v.note.id)) {
-    if (owner == self_)
+    auto lacks = known;
+    if (const auto* note = owner == self_ ? &v.note : mirrored(owner, v.note.id); note != nullptr && note->whole())
+      lacks.subtract(note->clock);
+    if (lacks.empty())
       continue;
-    const auto* note = mirrored(owner, v.note.id);
-    level.meet(note != nullptr && note->whole() ? note->clock : dot_clock{});
+    uneven.join(lacks);
+    auto& old = before[owner];
+    old.dots.meet(lacks);
+    v.lacked[owner] = old.dots.empty() ? own_vnode::lacked_dots{std::move(lacks), now} : std::move(old);
   }
-  uneven.subtract(level);
   v.uneven.meet(uneven);
   if (!v.uneven.empty())
     return;
@@ -29,6 +36,15 @@ std::chrono::nanoseconds sync_planner::oldest_difference(std::chrono::nanosecond
     if (v.note.role == vnode_role::owner && !v.uneven.empty())
       since = std::min(since, v.uneven_since);
   return now - since;
+}
+
+std::map<node_id, std::chrono::nanoseconds> sync_planner::lags(std::chrono::nanoseconds now) const {
+  std::map<node_id, std::chrono::nanoseconds> result;
+  for (const auto& [id, v] : own_)
+    for (const auto& [node, x] : v.lacked)
+      if (v.note.role == vnode_role::owner && owns(node, id))
+        result[node] = std::max(result[node], now - x.since);
+  return result;
 }
 
 std::optional<unsettled_view> sync_planner::oldest_unsettled(std::chrono::nanoseconds now) const {

@@ -114,9 +114,9 @@ bool role_requests::expects_more(monotonic now) const {
   return false;
 }
 
-/// Each partition goes to the candidate that leads the fewest partitions of its bucket, and then of all buckets. Later
-/// passes correct the choices that were made before the others were known. A takeover replaces the primary's own
-/// request, which might drop all backups that it cannot reach.
+/// Each partition goes to a candidate in its primary_zone if one has offered, and to the one that leads the fewest
+/// partitions of its bucket, and then of all buckets. Later passes correct the choices that were made before the others
+/// were known. A takeover replaces the primary's own request, which might drop all backups that it cannot reach.
 void role_requests::choose_successors(roles_by_vnode& chosen, monotonic now) const {
   constexpr int passes = 3;
   std::map<std::pair<bucket_id, node_id>, int> in_bucket;
@@ -132,9 +132,10 @@ void role_requests::choose_successors(roles_by_vnode& chosen, monotonic now) con
   for (int pass = 0; pass < passes; ++pass)
     for (const auto& [vnode, offers] : takeovers_) {
       count(vnode, -1);
-      std::optional<std::pair<int, int>> least;
+      std::optional<std::tuple<bool, int, int>> least;
       for (const auto& [node, x] : offers)
-        if (std::pair load{in_bucket[{vnode.bucket, node}], in_all[node]};
+        if (std::tuple load{!is_in_primary_zone(*ring_, vnode.bucket, node), in_bucket[{vnode.bucket, node}],
+                            in_all[node]};
             now < x.heard + kept && (!least || load < *least)) {
           least = load;
           chosen[vnode] = x.roles;

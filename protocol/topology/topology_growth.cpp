@@ -11,11 +11,12 @@ namespace crema::protocol {
 
 namespace {
 
+/// Leaves out vacated members, on which no quorum depends.
 template <class Condition>
 std::string members_that(const ring& now, Condition fits) {
   std::vector<std::string> names;
   for (const auto& m : now.members)
-    if (fits(m))
+    if (!m.is_vacated() && fits(m))
       names.push_back(m.name);
   return joined(names);
 }
@@ -39,7 +40,7 @@ std::string safety_of_three_or_more(const ring& now, const std::function<bool(no
       lagging.insert(m.id);
   std::vector<std::string> fragile;
   for (const auto& b : now.buckets) {
-    if ((b.has_primaries() ? b.min_in_sync_of(b.n) : std::max(b.r, b.w)) >= b.n)
+    if (needs_all_copies(now, b))
       fragile.push_back(b.name);
     if (b.has_primaries())
       for (const auto& [node, partitions] : condition_of(now, b, is_up).lagging)
@@ -74,6 +75,21 @@ or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, 
   return planned;
 }
 
+bool needs_all_copies(const ring& now, const bucket& b) {
+  std::map<std::string, uint32_t> zones;
+  uint32_t members = 0;
+  for (const auto& m : now.members)
+    if (!m.is_vacated()) {
+      ++members;
+      ++zones[m.zone];
+    }
+  auto has_no_spare = [&b](const auto& zone) {
+    return zone.second > 1 && std::min(zone.second, b.zones.n_per_zone) <= 2;
+  };
+  return (b.has_primaries() ? b.min_in_sync_of(b.n) : std::max(b.r, b.w)) >= std::min(b.n, members) ||
+         (!b.sloppy && (b.zones.local_r || b.zones.local_w) && std::any_of(zones.begin(), zones.end(), has_no_spare));
+}
+
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
                       const std::map<node_id, uint64_t>& directories) {
   auto voters = static_cast<size_t>(
@@ -88,7 +104,11 @@ std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up
     return head + "the data survives a restart, but not the loss of this node";
   if (voters == 2)
     return head + "two nodes do not yet survive the loss of one, because the other has no majority. Add a third node";
-  return head + safety_of_three_or_more(now, is_up, directories);
+  auto text = head + safety_of_three_or_more(now, is_up, directories);
+  for (const auto& m : now.members)
+    if (m.is_vacated())
+      text.append("; ").append(m.name).append(" is vacated");
+  return text;
 }
 
 } // namespace crema::protocol

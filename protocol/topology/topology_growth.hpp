@@ -29,4 +29,7 @@ or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, 
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
                       const std::map<node_id, uint64_t>& directories);
 
+/// True if the loss of one node can stop requests to the bucket at another, because a quorum needs all its owners.
+bool needs_all_copies(const ring& now, const bucket& b);
+
 } // namespace crema::protocol

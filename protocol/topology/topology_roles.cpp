@@ -28,7 +28,9 @@ strong::partition_roles first_roles(const ring& now, vnode_id vnode) {
   auto owners = now.owners_of(vnode.partition, now.find_bucket(vnode.bucket)->n);
   strong::partition_roles roles;
   roles.since = roles.term = now.epoch + 1;
-  roles.primary = owners.front();
+  auto in_zone =
+      std::find_if(owners.begin(), owners.end(), [&](node_id x) { return is_in_primary_zone(now, vnode.bucket, x); });
+  roles.primary = in_zone != owners.end() ? *in_zone : owners.front();
   roles.in_sync = {owners.begin(), owners.end()};
   return roles;
 }
@@ -64,6 +66,29 @@ std::vector<node_id> owners_to_be(const ring& ring, vnode_id vnode) {
   const auto& row = (ring.joint() ? ring.next : ring.owners)[vnode.partition];
   auto n = numbers_to_be(ring, *bucket).n;
   return {row.begin(), row.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(n, row.size()))};
+}
+
+bool is_in_primary_zone(const ring& ring, bucket_id bucket, node_id node) {
+  const auto& zone = ring.find_bucket(bucket)->primary_zone;
+  const auto* m = zone.empty() ? nullptr : ring.find(node);
+  return m != nullptr && m->zone == zone;
+}
+
+std::set<node_id> preferred_masters(const ring& known) {
+  const bucket* lowest = nullptr;
+  for (const auto& b : known.buckets)
+    if (!b.primary_zone.empty() && (lowest == nullptr || b.db < lowest->db))
+      lowest = &b;
+  if (lowest == nullptr)
+    return {};
+  std::set<node_id> nodes;
+  for (const auto& m : known.members)
+    if (m.zone == lowest->primary_zone)
+      nodes.insert(m.id);
+  for (auto x = known.roles.lower_bound({lowest->id, 0}); x != known.roles.end() && x->first.bucket == lowest->id; ++x)
+    if (nodes.count(x->second.primary) > 0)
+      return nodes;
+  return {};
 }
 
 size_t min_in_sync(const ring& ring, vnode_id vnode) {

@@ -18,6 +18,11 @@ using roles_by_vnode = std::map<vnode_id, strong::partition_roles>;
 std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket);
 /// Who is to have the partition, by the newest plan; the first should be its primary.
 std::vector<node_id> owners_to_be(const ring& ring, vnode_id vnode);
+/// False if the bucket has no such setting.
+bool is_in_primary_zone(const ring& ring, bucket_id bucket, node_id node);
+/// The members among which Sentinel's master belongs: those in the primary_zone of the lowest db that has one. Empty
+/// until a primary is there, so clients do not move to a site that has only just come back.
+std::set<node_id> preferred_masters(const ring& known);
 /// How many owners must be in sync for the partition to take writes. Owners that a change is still to add do not count.
 size_t min_in_sync(const ring& ring, vnode_id vnode);
 

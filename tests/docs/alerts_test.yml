@@ -33,6 +33,25 @@ tests:
           - {labels: '{alertname="CremaMemberRepaired"}', value: 1}
           - {labels: '{alertname="CremaMemberRestarts"}', value: 1}
 
+  - name: Two vacated members wake nobody, and hide no other trouble.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="crema", instance="a"}', values: 1x40}
+      - {series: 'up{job="crema", instance="b"}', values: 1x40}
+      - {series: 'up{job="crema", instance="c"}', values: 1x40}
+      - {series: 'up{job="crema", instance="d"}', values: 0x40}
+      - {series: 'up{job="crema", instance="e"}', values: 0x40}
+      - {series: 'crema_members_expected{job="crema", instance="a"}', values: 3x40}
+      - {series: 'crema_node_strong_owners_lagging{job="crema", instance="a"}', values: 5x40}
+      - {series: 'crema_zone_lag_seconds{job="crema", instance="a", zone="west"}', values: 0+60x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="CremaNodeDown"}', value: 2}
+          - {labels: '{alertname="CremaStrongOwnersLag"}', value: 1}
+          - {labels: '{alertname="CremaZoneLags"}', value: 1}
+
   - name: Two of three die, and one request in twenty fails.
     interval: 1m
     input_series:

@@ -2,6 +2,7 @@
 
 #include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
+#include "protocol/modes/strong/primary_choice.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -19,17 +20,6 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
     if (const auto* m = ring.find(node); m != nullptr && m->state != protocol::member_state::gone)
       holders.insert(node);
   return holders;
-}
-
-/// The backups take turns as successors of a primary that leaves, so that no node gets all its partitions.
-node_id successor_of(const protocol::strong::partition_roles& roles, std::map<node_id, size_t>& gained) {
-  std::vector<node_id> backups;
-  std::remove_copy(roles.in_sync.begin(), roles.in_sync.end(), std::back_inserter(backups), roles.primary);
-  if (backups.empty())
-    return roles.primary;
-  auto least = *std::min_element(backups.begin(), backups.end(), [&](auto a, auto b) { return gained[a] < gained[b]; });
-  ++gained[least];
-  return least;
 }
 
 /// Only writes that wait for a sync are slowed down. A change of members ends only when all owners are in sync.
@@ -151,7 +141,10 @@ void strong_rules::on_ring() {
       x.report_size(env);
       if (x.primary() != nullptr &&
           roles.primary != env.self) // Else it would hand over again whenever the role returns.
-        held_.origins.erase(id.bucket);
+        held_.origins[id.bucket].forget();
+      if (const auto& before = x.partition->roles();
+          before.since != 0 && before.primary != env.self && roles.primary == env.self)
+        held_.client_zones[id.bucket].on_promotion(ring, id, before.primary, now);
       x.partition->on_ring({roles,
                             {owners.begin(), owners.end()},
                             std::move(holders),
@@ -344,6 +337,9 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   auto wall = wall_time_of(env);
   follow_settings();
   env.shared.write().budgets.on_tick(now.time_since_epoch());
+  for (const auto& b : context_.ring().buckets)
+    if (b.has_primaries())
+      held_.client_zones[b.id].on_time(held_.origins[b.id].totals(), context_.ring(), now);
   for (auto& [id, x] : held_.all) {
     x->report_size(env);
     if (x->partition->settings().budget.is_urgent)
@@ -360,11 +356,13 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     x->partition->on_time(now, sender(*x));
     catch_ups_.look_at(*x);
     announcer_.look_at(*x);
-    // A primary does not move for speed alone while it runs a long request.
-    auto clients_at = is_paused && !leaves ? env.self : held_.origins[id.bucket].most_by(now);
-    if (leaves && x->primary() != nullptr)
-      clients_at = successor_of(x->partition->roles(), gained);
-    if (auto roles = x->partition->proposed_roles(leaves, clients_at, now))
+    auto chosen = env.self; // A primary does not move for speed alone while it runs a long request.
+    if (x->primary() != nullptr && (leaves || !is_paused)) {
+      const protocol::strong::primary_choice choice{context_.ring(), id, env.shared->leases,
+                                                    held_.client_zones[id.bucket].name()};
+      chosen = leaves ? choice.successor(gained) : choice.best(held_.origins[id.bucket].most_by(now));
+    }
+    if (auto roles = x->partition->proposed_roles(leaves, chosen, now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy() || x->partition->has_chores() || x->has_waiters != x->has_blocked_clients())
       held_.wake(*x);

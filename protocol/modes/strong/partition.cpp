@@ -286,7 +286,7 @@ std::optional<partition_roles> partition::pass_on(lease_instant now) const {
   return roles_without_primary(roles(), able);
 }
 
-std::optional<partition_roles> partition::proposed_roles(bool leaves, std::optional<node_id> clients_at,
+std::optional<partition_roles> partition::proposed_roles(bool leaves, std::optional<node_id> chosen,
                                                          lease_instant now) {
   if (search_)
     return search_->proposed_roles(copy().extent());
@@ -299,7 +299,8 @@ std::optional<partition_roles> partition::proposed_roles(bool leaves, std::optio
   }
   const auto& place = parts_.place;
   auto& leader = primary_->leader();
-  auto best = checks_->successor().value_or(clients_at && leader.is_for(*clients_at) ? *clients_at : place.preferred);
+  auto best = checks_->successor().value_or(
+      chosen && (*chosen == parts_.self || leader.is_for(*chosen)) ? *chosen : place.preferred);
   auto must_go = leaves || parts_.is_damaged; // A move for speed alone waits for running backups.
   return leader.proposed_roles(must_go || !primary_->has_snapshots() ? best : parts_.self, must_go, now,
                                place.drops_slow_disks ? place.min_in_sync : SIZE_MAX);

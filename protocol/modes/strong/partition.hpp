@@ -36,8 +36,8 @@ public:
   const log_copy& copy() const { return parts_.copy; }
   /// Null unless this node leads. Valid until the next on_ring().
   primary* leading() const { return primary_.get(); }
-  /// @param leaves this node is about to stop. @param clients_at the node that most clients talk to, if there is one.
-  std::optional<partition_roles> proposed_roles(bool leaves, std::optional<node_id> clients_at, lease_instant now);
+  /// @param leaves this node is about to stop. @param chosen from primary_choice.
+  std::optional<partition_roles> proposed_roles(bool leaves, std::optional<node_id> chosen, lease_instant now);
 
   /// The reply of a backup that has a read permit (log_leader::let_read). @param committed as the primary said.
   /// @returns nothing if what the request asks for may have changed since.

@@ -20,7 +20,7 @@ struct partition_place {
   partition_roles roles;
   std::set<node_id> owners;  ///< The nodes that are to be in sync.
   std::set<node_id> holders; ///< The owners, and former owners that may still have a copy.
-  node_id preferred{};       ///< The node that should be the primary when all is well.
+  node_id preferred{};       ///< The first owner, which leads unless there is a better choice.
   /// All other in-sync owners were given up, so this node's copy is all there is.
   bool alone = false;
   size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.

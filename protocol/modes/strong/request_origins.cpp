@@ -1,25 +1,30 @@
 #include "protocol/modes/strong/request_origins.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol::strong {
 
 void request_origins::count(node_id by, lease_instant now) {
   if (all_++ == 0)
     began_ = now;
-  ++counted_[by];
+  ++totals_[by];
   if (all_ < requests_min() || now < began_ + sample_min())
     return;
-  auto most = std::max_element(counted_.begin(), counted_.end(),
-                               [](const auto& a, const auto& b) { return a.second < b.second; });
-  auto seen = most->second >= all_ / 4 * 3 ? std::optional{most->first} : std::nullopt;
+  std::optional<node_id> seen;
+  for (const auto& [node, total] : totals_)
+    if (4 * (total - judged_totals_[node]) >= uint64_t{3} * all_)
+      seen = node;
   alike_ = seen == seen_ && now < judged_ + forgotten_after() ? alike_ + 1 : 1;
   seen_ = seen;
   if (alike_ >= samples_alike)
     settled_ = seen;
   judged_ = now;
-  counted_.clear();
+  judged_totals_ = totals_;
   all_ = 0;
+}
+
+void request_origins::forget() {
+  settled_.reset();
+  judged_totals_ = totals_;
+  all_ = alike_ = 0;
 }
 
 std::optional<node_id> request_origins::most_by(lease_instant now) const {

@@ -116,4 +116,14 @@ TEST_F(StopCheck, TheStateOfOthersDoesNotFailThisNodesPart) {
   EXPECT_EQ(now(), reasons("", "c is unfit: the disk hangs"));
 }
 
+TEST_F(StopCheck, NobodyWaitsForAVacatedMember) {
+  report(1, 1, 1);
+  cluster.members.push_back({node_id{3}, "d", "h", ""});
+  EXPECT_EQ(now(), reasons("", "d is down"));
+  cluster.members.back().state = member_state::vacated;
+  EXPECT_EQ(now(), reasons{});
+  facts.exhausted = {node_id{3}};
+  EXPECT_EQ(now(), reasons{});
+}
+
 } // namespace crema::protocol::stop_check_test

@@ -51,6 +51,18 @@ struct MasterChoice : testing::Test {
   std::set<std::pair<uint32_t, uint32_t>> broken;
 };
 
+TEST_F(MasterChoice, MovesToThePreferredNodesInOneStep) {
+  std::set<std::string> seen;
+  for (uint32_t turn = 0; turn < 4 * size; ++turn) {
+    nodes[turn % size].give_way_to({node_id{3}, node_id{4}});
+    gossip();
+    seen.insert(masters());
+  }
+  EXPECT_EQ(seen, (std::set<std::string>{"00000", "33333"}));
+  set(3, node_standing::absent);
+  EXPECT_EQ(masters(), "44444");
+}
+
 TEST_F(MasterChoice, ADrainedMasterIsReplacedForGood) {
   EXPECT_EQ(masters(), "00000");
   set(0, node_standing::absent);

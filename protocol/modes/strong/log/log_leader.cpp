@@ -285,6 +285,8 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
   };
   facts.whole = up_to_date;
   auto next = next_roles(roles_, self_, owners_, facts);
+  if (next && next->primary != self_ && is_for(preferred) && roles_.in_sync.count(preferred) > 0)
+    next->primary = preferred; // This node is no owner any more.
   auto hand_over = [&](node_id to) {
     next = roles_;
     next->primary = to;
