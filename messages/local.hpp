@@ -44,6 +44,7 @@ struct stats {
     std::string waits_for;
   };
   std::vector<waiting_request> waiting{};
+  protocol::tombstone_load tombstones{};             ///< Replicas only.
   std::optional<protocol::backlog_report> backlog{}; ///< Handoff only.
 };
 

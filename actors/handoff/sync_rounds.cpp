@@ -123,7 +123,7 @@ void sync_rounds::ask_for_reports(bool soon) {
   for (const auto& replica : mine)
     ctx_.self->send(replica, report_request{*std::max_element(shard_latest_.begin(), shard_latest_.end()),
                                             ctx_.planner->newest_peer_time(), round_hurries_, false,
-                                            ctx_.planner->has_absent_member()});
+                                            ctx_.planner->absent_members()});
 }
 
 void sync_rounds::hurry_peers() {

@@ -132,6 +132,26 @@ void set_up(node_self self, node_state::peer& p, bool up) {
   p.up = up;
 }
 
+template <class Message>
+void tell(node_self self, const std::vector<caf::actor>& listeners, const Message& message) {
+  for (const auto& a : listeners)
+    self->send(a, message);
+}
+
+void unlink_peer(node_self self, const peer_unlinked& x) {
+  auto& p = peer_of(self, x.node);
+  self->state.begins = false;
+  set_up(self, p, false);
+  p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since, p.via};
+  tell(self, self->state.link_listeners(), x);
+  self->state.links.erase(x.node);
+  update_condition(self);
+}
+
+bool is_fenced_from(const node_state& st, node_id peer) {
+  return st.ring->is_fenced(peer) || st.ring->is_fenced(st.env->self);
+}
+
 void on_ring(node_self self, protocol::ring_ptr ring) {
   auto& st = self->state;
   st.agreed = std::move(ring);
@@ -141,19 +161,16 @@ void on_ring(node_self self, protocol::ring_ptr ring) {
       peer_of(self, m.id);
   for (auto p = st.peers.begin(); p != st.peers.end();)
     p = st.ring->find(p->first) == nullptr && !p->second.linked ? st.peers.erase(p) : std::next(p);
+  for (const auto& [id, p] : st.peers)
+    if (p.linked && is_fenced_from(st, id))
+      unlink_peer(self, {id, "a removal is final"});
   if (st.options.ring_changed)
     st.options.ring_changed(st.ring);
-  if (st.ring->find(st.env->self) == nullptr)
+  if (st.ring->find(st.env->self) == nullptr || st.ring->is_fenced(st.env->self))
     no_member_any_more(self);
   else if (std::exchange(st.left, false)) // By force, on the word of an operator who did not know.
     set_drained(self, false);
   update_condition(self);
-}
-
-template <class Message>
-void tell(node_self self, const std::vector<caf::actor>& listeners, const Message& message) {
-  for (const auto& a : listeners)
-    self->send(a, message);
 }
 
 caf::behavior node(node_self self, env_ptr env, node_options options) {
@@ -180,6 +197,8 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
   return behavior_of<node_messages>(
       [self](const hello& x) { return on_hello(self, x); },
       [self](const peer_linked& x) {
+        if (is_fenced_from(self->state, x.node))
+          return;
         auto& p = peer_of(self, x.node);
         p.linked = true;
         self->state.begins = false;
@@ -191,15 +210,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
         self->state.look_next = node_state::look_first;
         tell_addresses(self, x, self->state.env->shared->addresses.all());
       },
-      [self](const peer_unlinked& x) {
-        auto& p = peer_of(self, x.node);
-        self->state.begins = false;
-        set_up(self, p, false);
-        p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since, p.via};
-        tell(self, self->state.link_listeners(), x);
-        self->state.links.erase(x.node);
-        update_condition(self);
-      },
+      [self](const peer_unlinked& x) { unlink_peer(self, x); },
       [self](lane_link_changed x) { self->state.lane_links += x.is_open ? 1 : -1; },
       [self](const ring_published& x) { on_ring(self, x.ring); },
       [self](const peer_route& x) {

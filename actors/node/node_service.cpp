@@ -61,6 +61,8 @@ void update_condition(node_self self) {
   st.condition.strong_outage = with_rejections(st, st.condition.strong_outage);
   for (auto& [bucket, cure] : st.condition.unserved)
     cure = with_rejections(st, cure);
+  for (auto bucket : st.tombstones.load.refusing)
+    st.condition.unwritable[bucket] = st.tombstones.warning;
   auto set_standing = [&st](sentinel_state& x) { x.choice.set_standing(st.condition.standing); };
   auto& sentinel = st.env->shared.write().sentinel;
   auto has_new_ticket = sentinel && sentinel->change(set_standing);

@@ -66,6 +66,9 @@ struct node_state {
   protocol::node_facts facts;
   protocol::node_condition condition; // Follows from the facts.
 
+  std::map<std::string, protocol::tombstone_load> tombstone_loads; // By the names in `unanswered`.
+  protocol::tombstone_outlook tombstones;
+
   protocol::ring_ptr agreed; // As the ring manager has it.
   protocol::ring_ptr ring;   // With the addresses of today.
 

@@ -34,8 +34,12 @@ void ask_lanes(node_self self, lease_instant now) {
       auto name = kind + std::to_string(i);
       self->state.unanswered.insert(name);
       self->request(actors[i], caf::infinite, stats_request{})
-          .then([self, name](const stats&) { self->state.unanswered.erase(name); },
-                [self, name](const caf::error&) { self->state.unanswered.erase(name); }); // on_child_down() reports it.
+          .then(
+              [self, name](const stats& x) {
+                self->state.unanswered.erase(name);
+                self->state.tombstone_loads[name] = x.tombstones;
+              },
+              [self, name](const caf::error&) { self->state.unanswered.erase(name); }); // on_child_down() reports it.
     }
   };
   ask_each(st.coordinators, "the lane of coordinator ");
@@ -87,6 +91,26 @@ void check_budgets(node_state& st, lease_instant now) {
   }
 }
 
+void check_tombstones(node_self self) {
+  auto& st = self->state;
+  protocol::tombstone_load load;
+  for (const auto& [name, part] : st.tombstone_loads)
+    load.add(part);
+  std::set<node_id> absent;
+  for (const auto& [node, peer] : st.peers)
+    if (!peer.linked)
+      absent.insert(node);
+  auto limit = uint64_t{st.env->config.sync.tombstones_mb_max} << 20;
+  auto before = std::exchange(
+      st.tombstones, protocol::assess_tombstones(load, limit, st.env->shared->disks.own_state(), *st.ring, absent));
+  if (st.tombstones.needs_space != before.needs_space)
+    st.env->shared.write().condition.change([&st](auto& x) { x.needs_tombstone_space = st.tombstones.needs_space; });
+  if (st.tombstones.warning != before.warning || load.refusing != before.load.refusing)
+    update_condition(self);
+  if (st.tombstones.level > before.level)
+    st.env->log->warn("{}", st.tombstones.warning);
+}
+
 } // namespace
 
 void check_vitals(node_self self) {
@@ -100,8 +124,10 @@ void check_vitals(node_self self) {
   if (!board.probe_began)
     probe_disk(st, now);
   ask_lanes(self, now);
-  if (fault.why.empty()) // The log may be on a disk that hangs.
+  if (fault.why.empty()) { // The log may be on a disk that hangs.
     check_budgets(st, now);
+    check_tombstones(self);
+  }
   if (fault == board.fault && board.directories == st.facts.directories &&
       st.env->shared->disks.exhausted_members() == st.facts.exhausted && board.slow.avoided_by == st.facts.avoided_by &&
       board.slow.links.empty() != st.facts.has_slow_links)

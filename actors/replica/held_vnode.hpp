@@ -9,9 +9,11 @@
 #include "storage/object_cache.hpp"
 #include "storage/store.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <tuple>
 
 namespace crema {
 
@@ -20,6 +22,13 @@ struct overdue_entries {
   storage::store::due_entry next{1, {}}; ///< The first that is not counted. Entries due at 0 wait for nobody.
   uint64_t bytes = 0;
   bool is_at_limit = false;
+
+  /// The key is stored twice: in the queue, and with its tombstone.
+  static uint64_t bytes_of(std::string_view key) { return 64 + 2 * key.size(); }
+  void on_removed(const storage::store::due_entry& x) {
+    if (x.due != 0 && std::tie(x.due, x.key) < std::tie(next.due, next.key))
+      bytes -= std::min(bytes, bytes_of(x.key));
+  }
 };
 
 struct held_vnode {

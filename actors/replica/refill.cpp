@@ -26,6 +26,16 @@ size_t copied_bytes(std::string_view record, fill_stage stage) {
   return record.size() + (!large ? 0 : stage == fill_stage::rest ? std::min(large->bytes, part_bytes) : large->bytes);
 }
 
+/// Estimates the node's tombstones from those of this shard.
+bool waits_for_tombstones(vnode_table& vnodes, const disk_levels& disks) {
+  if (disks.own() < protocol::disk_level::full)
+    return false;
+  uint64_t bytes = 0;
+  for (const auto& [id, at] : vnodes.all())
+    bytes += at.whole() ? at.overdue.bytes : 0; // The others free nothing before they are copied.
+  return protocol::delays_copies(bytes * vnodes.shards(), disks.own_state());
+}
+
 } // namespace
 
 /// A large key is copied whole. Later, only the slots that the page's dots have touched follow.
@@ -151,6 +161,10 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
     ++resumed_;
     return at->progress;
   }
+  const auto& ring = vnodes_.ring();
+  if (!at->whole() && !ring.owns(env_->self, at->id.partition, ring.find_bucket(at->id.bucket)->n) &&
+      waits_for_tombstones(vnodes_, env_->shared->disks))
+    return std::nullopt;
   if (!at->whole())
     at->state = vnode_state::filling;
   set_copying(*at, copy_progress{task.from, {}}, answer);

@@ -335,7 +335,9 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](stats_request) {
         auto counters = self->state.work->counters();
         counters["refused_late"] = self->state.refused_late;
-        return stats{std::move(counters), {}, {}};
+        stats all{std::move(counters), {}, {}};
+        all.tombstones = self->state.work->tombstones().load();
+        return all;
       },
       [self](stop_request) { self->state.jobs.run<needs::off_lane | needs::writable_store>([self] { stop(self); }); });
 }

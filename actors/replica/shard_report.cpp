@@ -14,7 +14,7 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   if (request.newest_at_peers != 0 && !clock_.keeps_time())
     clock_.pass(request.newest_at_peers);
   vnodes_.note_report();
-  tombstones_.note_absence(request.has_absent_member);
+  tombstones_.note_absence(request.absent);
   pages_.forget_abandoned();
   auto wall = env_->wall_micros();
   for (auto time : {request.newest_at_peers, request.newest_here, clock_.stored_time()})

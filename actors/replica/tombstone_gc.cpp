@@ -36,80 +36,11 @@ bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
   return left == 0 && 2 * (due_entries_removed_ - closed_before) >= clean_at_once();
 }
 
-bool tombstone_gc::empty_expired(const answer_fn& answer) {
-  constexpr uint64_t clocks_apart_ms = 5000;
-  constexpr size_t bytes_max = size_t{16} << 20;
-  if (env_->shared->disks.own() < protocol::disk_level::low || !env_->time_is_confirmed())
-    return false;
-  commit_.write_now(answer); // The reads below must see every pending write.
-  auto now_ms = env_->wall_ms() - clocks_apart_ms;
-  std::set<std::pair<vnode_id, std::string>> touched;
-  size_t looked = 0, bytes = 0;
-  auto has_time = [&] { return looked < clean_at_once() && bytes < bytes_max; };
-  for (auto& entry : vnodes_.all()) {
-    auto& at = entry.second;
-    if (!at.has_due_entries || at.copying || !at.whole() || !has_time())
-      continue;
-    noting_sink sink{commit_.batch(), at};
-    auto look_at = [&](timestamp due, std::string_view key) {
-      ++looked;
-      at.emptied_until = {due, std::string{key} + '\0'};
-      if (!touched.emplace(at.id, key).second)
-        return has_time();
-      auto stored = commit_.store().get(at.node.id(), key);
-      if (!stored.what.ok())
-        commit_.fail(stored.what.error);
-      if (stored.object && at.node.empty_expired(key, *stored.object, now_ms, sink))
-        ++emptied_;
-      bytes += stored.object ? stored.object->size() : 0;
-      return has_time();
-    };
-    auto first = at.emptied_until;
-    if (auto scanned = commit_.store().scan_due_entries_from(at.node.id(), first, from_micros(now_ms * 1000), look_at);
-        !scanned.ok())
-      commit_.fail(scanned.error);
-  }
-  commit_.write_now(answer);
-  return !has_time();
-}
-
-bool tombstone_gc::measure_overdue() {
-  constexpr protocol::tunable<size_t> entries_max{16'384, 1, 4};
-  constexpr size_t entry_overhead_bytes = 64; // The key is stored twice: in the queue, and with its tombstone.
-  if (!has_absent_member_ && overdue_bytes_ == 0)
-    return false;
-  auto left = entries_max();
-  uint64_t bytes = 0;
-  for (auto& [id, at] : vnodes_.all()) {
-    auto& overdue = at.overdue;
-    auto add = [&](timestamp due, std::string_view key) {
-      overdue.bytes += entry_overhead_bytes + 2 * key.size();
-      overdue.next = {due, std::string{key} + '\0'};
-      return --left > 0;
-    };
-    if (!has_absent_member_ || at.role != vnode_role::owner || (!at.has_due_entries && at.pasts_due == 0)) {
-      overdue = {};
-    } else if (left > 0) {
-      auto first = overdue.next;
-      auto scanned = commit_.store().scan_due_entries_from(at.node.id(), first, from_micros(env_->wall_micros()), add);
-      if (!scanned.ok())
-        commit_.fail(scanned.error);
-    }
-    bytes += overdue.bytes;
-  }
-  apply_limit(bytes);
-  return left == 0;
-}
-
-void tombstone_gc::apply_limit(uint64_t overdue_bytes) {
-  constexpr protocol::tunable<uint64_t> simulated_max{UINT64_MAX, 100, 5000, protocol::limit_kind::overload};
-  auto configured = uint64_t{env_->config.sync.tombstones_mb_max} << 20;
-  auto limit = configured != 0 ? configured / vnodes_.shards() : simulated_max();
-  if (std::exchange(overdue_bytes_, overdue_bytes) <= limit / 2 && overdue_bytes > limit / 2)
-    env_->log->warn("the tombstones that are kept for an absent member have reached half of sync.tombstones_mb_max, "
-                    "at which writes are refused: start that member, or remove it");
-  for (auto& [id, at] : vnodes_.all())
-    at.overdue.is_at_limit = overdue_bytes > limit && at.overdue.bytes > 0;
+bool tombstone_gc::is_first_owner(vnode_id id) const {
+  const auto& ring = vnodes_.ring();
+  const auto& row = ring.owners[id.partition];
+  auto first = std::find_if(row.begin(), row.end(), [&ring](node_id x) { return !ring.is_fenced(x); });
+  return first != row.end() && *first == env_->self;
 }
 
 void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
@@ -142,12 +73,14 @@ void tombstone_gc::carry_out(held_vnode& at, const storage::store::due_entry& en
     commit_.batch().erase(id, entry.key);
   else if (what.replace)
     commit_.batch().replace(id, entry.key, *what.replace);
-  if (what.settled)
+  if (what.settled) {
     commit_.batch().remove_due(id, entry.due, entry.key);
+    at.overdue.on_removed(entry);
+  }
   for (auto due : what.due_again)
     commit_.batch().add_due(id, due, entry.key);
   cleaned_ += what.erase ? 1 : 0;
-  if (what.expired && vnodes_.ring().owners_of(at.id.partition, 1).front() == env_->self)
+  if (what.expired && is_first_owner(at.id))
     ++env_->shared.write().removals.expired.own;
   due_entries_removed_ += what.erase || (what.settled && (what.replace || what.due_again.empty())) ? 1 : 0;
 }
@@ -201,7 +134,8 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
     else if (stored.object)
       what = at.node.clean(*stored.object, g.due, task.horizon, all.expired_ms, all.settled);
     constexpr size_t large_bytes = 4 << 10;
-    if (what.replace && what.replace->size() >= large_bytes && env_->shared->disks.own() >= protocol::disk_level::full)
+    if (!what.erase && what.replace && what.replace->size() >= large_bytes &&
+        env_->shared->disks.own() >= protocol::disk_level::full)
       what = {}; // Writing the value again would take more room than it frees.
     carry_out(at, g, what);
     others |= !what.due_again.empty();

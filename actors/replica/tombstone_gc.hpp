@@ -21,14 +21,15 @@ public:
 
   /// @returns true if much more can be removed, in which case it is to be called again.
   bool settle(const settlement& what, const answer_fn& answer);
-  /// Expired values are removed only when all members agree. On a disk that is low, their bytes go before that.
+  /// Expired values are removed only when all members agree. If one is absent or the disk is low, their bytes go first.
   /// @returns true if there are more, in which case it is to be called again.
   bool empty_expired(const answer_fn& answer);
   /// An absent member holds up the removal of tombstones (docs/internals/eventual.md, "Deletes").
-  void note_absence(bool has_absent_member) { has_absent_member_ = has_absent_member; }
+  void note_absence(protocol::absence absent) { absent_ = absent; }
   /// Adds up their size meanwhile, and marks the vnodes that may get no more of them.
   /// @returns true if there are more, in which case it is to be called again.
   bool measure_overdue();
+  const protocol::tombstone_load& load() const { return load_; }
   void trim(held_vnode& at, const protocol::dot_clock& stable);
   /// Stops waiting for writes that were lost with the only disks that had them.
   void close_gaps(const protocol::closing_task& task, const answer_fn& answer);
@@ -40,7 +41,9 @@ public:
   }
 
 private:
-  void apply_limit(uint64_t overdue_bytes);
+  void apply_limit();
+  /// True if this node is the first owner that is not fenced. That owner purges and counts expired keys.
+  bool is_first_owner(vnode_id id) const;
   /// @returns how many entries of the queue it looked at.
   size_t clean(held_vnode& at, const protocol::settle_task& task, const settlement& all, size_t due_entries_max,
                const answer_fn& answer);
@@ -68,8 +71,8 @@ private:
   shard_clock& clock_;
   vnode_table& vnodes_;
   convergent_keys& convergent_;
-  bool has_absent_member_ = false;
-  uint64_t overdue_bytes_ = 0;
+  protocol::absence absent_ = protocol::absence::none;
+  protocol::tombstone_load load_;
   std::set<std::pair<vnode_id, std::string>> queued_; // The keys that have a job.
   size_t settlements_ = 0;
   uint64_t trimmed_ = 0, cleaned_ = 0, emptied_ = 0, due_entries_removed_ = 0, closed_ = 0;

@@ -72,8 +72,7 @@ bool tombstone_gc::purge(held_vnode& at, const std::string& key, protocol::conve
     commit_.batch().erase(at.node.id(), key);
     return true;
   }
-  if (at.state != protocol::vnode_state::complete || !clock_.keeps_time() ||
-      vnodes_.ring().owners_of(at.id.partition, 1).front() != env_->self)
+  if (at.state != protocol::vnode_state::complete || !clock_.keeps_time() || !is_first_owner(at.id))
     return false;
   auto intent = at.node.purge_intent(stored, expired_ms);
   if (intent.empty())

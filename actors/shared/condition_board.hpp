@@ -18,6 +18,7 @@ class condition_board {
 public:
   struct entries {
     protocol::own_fault fault;                 ///< From the node actor.
+    bool needs_tombstone_space = false;        ///< From the node actor, for the ring manager.
     protocol::slow_report slow;                ///< From the gossiper.
     std::map<node_id, uint64_t> backlog_bytes; ///< For the gossiper, which resets them.
     std::map<node_id, uint64_t> directories;   ///< From the ring manager.

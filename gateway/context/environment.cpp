@@ -113,7 +113,7 @@ std::string environment::not_ready_for(std::string_view name_or_db) const {
   auto now = condition();
   auto cure = now->unserved.find(bucket->id);
   if (cure == now->unserved.end())
-    return {};
+    return now->unwritable.count(bucket->id) > 0 ? "BUSY " + now->unwritable.at(bucket->id) : "";
   return "NOQUORUM this node reaches too few members to serve the bucket" +
          (cure->second.empty() ? "" : ", which waits for " + cure->second);
 }

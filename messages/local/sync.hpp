@@ -39,7 +39,7 @@ struct report_request {
   timestamp newest_at_peers = 0;
   bool soon = false;  ///< Somebody waits for it: it does not wait for the next sync, which may be a minute away.
   bool again = false; ///< No new one: the one that is under way is to come soon.
-  bool has_absent_member = false;
+  protocol::absence absent = protocol::absence::none;
 };
 
 /// What one shard's vnodes have on disk.

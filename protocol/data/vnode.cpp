@@ -313,7 +313,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   return result;
 }
 
-bool vnode::empty_expired(std::string_view key, std::string_view stored, uint64_t now_ms, vnode_sink& sink) const {
+std::optional<std::string> vnode::emptied(std::string_view stored, uint64_t now_ms) const {
   auto has_changed = false;
   auto empty = [&](auto& x) {
     if (x.value.empty() || !expired(x.expires_at, now_ms))
@@ -330,11 +330,7 @@ bool vnode::empty_expired(std::string_view key, std::string_view stored, uint64_
     std::for_each(all->siblings.begin(), all->siblings.end(), empty);
     object = has_changed ? encode_siblings(*all) : "";
   }
-  if (has_changed) {
-    sink.replace(id_, key, object);
-    add_tombstone_due(id_, rule_, key, object, sink);
-  }
-  return has_changed;
+  return has_changed ? std::optional{std::move(object)} : std::nullopt;
 }
 
 std::optional<std::string> vnode::expanded(std::string_view stored, const dot_clock* unwritten,

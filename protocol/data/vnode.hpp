@@ -171,8 +171,8 @@ public:
   std::set<timestamp> due_times(std::string_view stored) const;
 
   /// Drops the bytes of values that have expired by `now_ms`, while their place among the writes of the key has to stay
-  /// for an absent member. They count as expired by every clock from then on. @returns false if there were none.
-  bool empty_expired(std::string_view key, std::string_view stored, uint64_t now_ms, vnode_sink& sink) const;
+  /// for an absent member. They count as expired by every clock from then on. @returns nothing if there were none.
+  std::optional<std::string> emptied(std::string_view stored, uint64_t now_ms) const;
 
   /// What a read of stored bytes returns to a coordinator: lww as stored; siblings stripped and expanded by the clock.
   /// Empty bytes mean no object. @returns nothing if the bytes are malformed.

@@ -46,6 +46,8 @@ struct node_condition {
   std::string others;                        ///< Where clients can go instead: "n2 at 10.0.0.2:6401, ...".
   bool others_serve = false;                 ///< The fit peers could do without this node.
 
+  std::map<bucket_id, std::string> unwritable; ///< Buckets at the limit for tombstones, with the cause and the cure.
+
   bool refuses_clients() const { return drained || fault.steps_aside; }
   /// The texts of /ready, /health and /live; empty: ok.
   std::string why_not_ready() const;

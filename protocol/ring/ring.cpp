@@ -60,6 +60,18 @@ bool ring::owns(node_id node, partition_id partition, uint32_t n) const {
   return is_first_of(owners, partition, n, node);
 }
 
+bool ring::is_fenced(node_id id) const {
+  const auto* m = find(id);
+  return m != nullptr && m->fenced != 0;
+}
+
+uint64_t ring::last_fencing() const {
+  uint64_t last = 0;
+  for (const auto& m : members)
+    last = std::max(last, m.fenced);
+  return last;
+}
+
 const former_member* ring::find_removed(std::string_view name) const {
   auto i = std::find_if(removed.rbegin(), removed.rend(), [name](const former_member& m) { return m.name == name; });
   return i == removed.rend() ? nullptr : &*i;
@@ -151,7 +163,8 @@ bool ring::uses_sites() const {
   auto has_vacated = [](const std::vector<member>& all) {
     return std::any_of(all.begin(), all.end(), [](const member& m) { return m.is_vacated(); });
   };
-  return last_vacating != 0 || has_vacated(members) || (job && has_vacated(job->members_before)) ||
+  return last_vacating != 0 || last_fencing() != 0 || has_vacated(members) ||
+         (job && has_vacated(job->members_before)) ||
          std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_zone_settings(); });
 }
 

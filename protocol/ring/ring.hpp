@@ -38,6 +38,8 @@ struct member {
   uint64_t directory = 0; ///< The random id of its data directory; 0: not known, as in the first epoch.
   member_state state = member_state::full;
   uint64_t named = 0; ///< The epoch that first named this directory.
+  /// The epoch from which on this gone member can never return (topology/fencing.hpp). 0: it is not fenced.
+  uint64_t fenced = 0;
 
   /// True if it is to own partitions.
   bool stays() const { return state == member_state::full || state == member_state::joining; }
@@ -47,7 +49,9 @@ struct member {
   bool votes() const { return state == member_state::full || state == member_state::leaving; } ///< On the next epoch.
   friend bool operator==(const member& a, const member& b) {
     return std::tie(a.id, a.name, a.host, a.zone, a.weight, a.peer_port, a.resp_port, a.directory, a.state, a.named) ==
-           std::tie(b.id, b.name, b.host, b.zone, b.weight, b.peer_port, b.resp_port, b.directory, b.state, b.named);
+               std::tie(b.id, b.name, b.host, b.zone, b.weight, b.peer_port, b.resp_port, b.directory, b.state,
+                        b.named) &&
+           a.fenced == b.fenced;
   }
   friend bool operator!=(const member& a, const member& b) { return !(a == b); }
 };
@@ -160,13 +164,16 @@ struct ring {
   /// True if it has a budget or an eviction policy.
   bool uses_eviction() const;
   bool orders_pipelines() const;
-  /// True if a bucket has a setting for zones, or a member is or was vacated.
+  /// True if a bucket has a setting for zones, or a member is or was vacated, or is fenced.
   bool uses_sites() const;
   /// False if a node with this message version could not read the settings, or the data that they allow.
   bool is_readable_by(uint16_t version) const;
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }
   const member* find(node_id id) const;
   const member* find(std::string_view name) const;
+  bool is_fenced(node_id id) const;
+  /// The epoch in which a present member was last fenced. 0: none is.
+  uint64_t last_fencing() const;
   /// The last one of that name.
   const former_member* find_removed(std::string_view name) const;
   const bucket* find_bucket(bucket_id id) const;

@@ -46,7 +46,7 @@ void write_table(byte_writer& out, const ring_table& table) {
   }
 }
 
-void write_members(byte_writer& out, const std::vector<member>& members) {
+void write_members(byte_writer& out, const std::vector<member>& members, uint8_t its_format) {
   out.varint(members.size());
   for (const auto& m : members) {
     out.varint(to_index(m.id));
@@ -59,6 +59,8 @@ void write_members(byte_writer& out, const std::vector<member>& members) {
     out.u64(m.directory);
     out.u8(static_cast<uint8_t>(m.state));
     out.varint(m.named);
+    if (its_format >= format_sites)
+      out.varint(m.fenced);
   }
 }
 
@@ -214,6 +216,9 @@ bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& memb
         return false;
       m.state = static_cast<member_state>(state);
       m.named = in.varint();
+      m.fenced = its_format >= format_sites ? in.varint() : 0;
+      if (m.fenced != 0 && m.state != member_state::gone)
+        return false;
     }
     if (!members.empty() && !(members.back().id < m.id))
       return false;
@@ -340,7 +345,7 @@ std::string encode_ring(const ring& x) {
   auto its_format = format_of(x);
   out.u8(its_format);
   out.varint(x.epoch);
-  write_members(out, x.members);
+  write_members(out, x.members, its_format);
   write_table(out, x.owners);
   write_table(out, x.next);
   write_table(out, x.former);
@@ -373,7 +378,7 @@ std::string encode_ring(const ring& x) {
   out.varint(x.job->changes.size());
   for (const auto& c : x.job->changes)
     out.bytes(c);
-  write_members(out, x.job->members_before);
+  write_members(out, x.job->members_before, its_format);
   write_groups(out, x.job->groups_before);
   return bytes;
 }

@@ -32,7 +32,7 @@ void sync_planner::on_ring(ring_ptr ring) {
 /// Who is no member any more, and is gone, neither tells nor gets anything again: what it had is not waited for.
 void sync_planner::forget_departed() {
   for (auto p = peers_.begin(); p != peers_.end();) {
-    if (p->second.linked || ring_->find(p->first) != nullptr) {
+    if (p->second.linked || (ring_->find(p->first) != nullptr && !is_fenced(p->first))) {
       ++p;
       continue;
     }
@@ -281,7 +281,12 @@ bool sync_planner::has_news_for(node_id peer, vnode_id vnode, const dot_clock& c
 
 std::optional<sync_planner::times> sync_planner::floor() const {
   times result{UINT64_MAX, UINT64_MAX};
+  auto fencing = ring_->last_fencing();
   for (const auto& m : ring_->members) {
+    if (is_fenced(m.id))
+      continue;
+    if (auto p = peers_.find(m.id); p != peers_.end() && p->second.epoch < fencing)
+      return std::nullopt; // This peer may still take old writes from the fenced member.
     if ((planted(bug::absent_forgotten) || (planted(bug::floor_skips_vacated) && m.is_vacated())) && m.id != self_ &&
         !is_linked(m.id))
       continue;

@@ -9,6 +9,7 @@
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/sync/settled_writes.hpp"
+#include "protocol/sync/tombstone_load.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -175,6 +176,9 @@ public:
   void unlinked(node_id peer);
   /// These peers take no data, because their disks are exhausted. Logs and hints wait for them as for absent ones.
   void set_exhausted(std::set<node_id> peers) { exhausted_ = std::move(peers); }
+  /// While a disk is full, logs, hints and tombstones do not wait for the copies of next owners, which need their
+  /// space.
+  void set_disk_full(bool any_is_full);
   /// All that `peer` told before is void; what it has follows.
   /// @param incarnation of its process.
   void begin_mirror(node_id peer, uint64_t incarnation);
@@ -215,7 +219,7 @@ public:
   bool has_news_for(node_id peer, vnode_id vnode, const dot_clock& clock) const;
   const vnode_note* mirrored(node_id peer, vnode_id vnode) const;
   bool is_linked(node_id peer) const;
-  bool has_absent_member() const;
+  absence absent_members() const;
   void forget_departed();
   /// For how long some write of an own owner vnode has been known to one node and not to all owners, as far as they
   /// told; 0: they are level. For status.
@@ -288,6 +292,7 @@ private:
       dot_clock known;
       timestamp time = 0;
       uint64_t wall_ms = 0;
+      uint64_t asked = 0;
     };
     std::optional<checkpoint> waiting;
     size_t failures = 0;
@@ -353,7 +358,16 @@ private:
   void plan_closing(own_vnode& v, std::chrono::nanoseconds now, sync_plan& out) const;
   /// Gaps of the clock that nobody can fill; nothing: that cannot be told now.
   std::optional<dot_clock> gaps_of_all(const own_vnode& v) const;
-  std::optional<dot_clock> stable(const own_vnode& v) const;
+  bool is_fenced(node_id node) const { return ring_->is_fenced(node) && !is_linked(node); }
+  /// The holders of a vnode, without fenced members.
+  struct holder_sets {
+    std::vector<node_id> awaited;
+    std::vector<node_id> unfilled; ///< Next owners without a whole copy, if space is short.
+  };
+  holder_sets split_holders(const own_vnode& v) const;
+  /// The dots that all these holders have. Nothing: there is no holder, or one is not complete.
+  std::optional<dot_clock> common_to(const std::vector<node_id>& holders, const own_vnode& v) const;
+  std::optional<dot_clock> stable(const own_vnode& v) const { return common_to(holders_of(v.note.id), v); }
   std::optional<dot_clock> known_to_all_that_are_up(const own_vnode& v) const;
   dot_clock known_anywhere(const own_vnode& v) const;
   void note_difference(own_vnode& v, std::chrono::nanoseconds now) const;
@@ -397,6 +411,7 @@ private:
   std::set<vnode_id> with_due_entries_;
   std::set<vnode_id> with_gaps_;
   std::set<node_id> exhausted_;
+  bool has_full_disk_ = false;
 };
 
 } // namespace crema::protocol

@@ -1,6 +1,9 @@
 #include "protocol/topology/topology_epoch.hpp"
 
+#include "protocol/topology/fencing.hpp"
+
 #include <algorithm>
+#include <cassert>
 #include <iterator>
 #include <utility>
 
@@ -16,6 +19,7 @@ std::vector<node_id> other_row(const ring& x, const ring_table& table, size_t p)
 } // namespace
 
 ring as_next_epoch(const ring& now, ring after) {
+  assert(keeps_fences(now, after));
   after.epoch = now.epoch + 1;
   after.since.resize(after.owners.size());
   for (auto x = after.roles.begin(); x != after.roles.end();) // A bucket may have been dropped.

@@ -103,6 +103,9 @@ private:
         return "force-epoch remove " + name + ": named twice (allowed: once)";
       changes_.push_back("force: " + to_words(remove_node{name}));
     }
+    for (const auto& m : now_.members)
+      if (m.fenced != 0 && !names.empty())
+        lost_.insert(m.id);
     return {};
   }
 

@@ -95,7 +95,7 @@ public:
   }
 
 private:
-  /// A value that expires may have been emptied (protocol::vnode::empty_expired).
+  /// A value that expires may have been emptied (protocol::vnode::emptied).
   template <class Stored>
   static bool has_value_of(const Stored& x, const write_record& w) {
     return (x.value == w.value && x.expires_at == w.expires_at) ||

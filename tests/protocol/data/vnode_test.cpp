@@ -52,8 +52,8 @@ TEST(Vnode, AnExpiredValueThatIsEmptiedStillReplacesOlderWritesAndIsRemovedLater
   test_replica a(lww, 1), b(lww, 2);
   auto older = b.give("k", "older", noon - 1);
   a.give("k", "large", noon, nullptr, 1000);
-  EXPECT_FALSE(a.node.empty_expired("k", a.sink.stored("k"), noon_ms + 999, a.sink));
-  EXPECT_TRUE(a.node.empty_expired("k", std::string{a.sink.stored("k")}, noon_ms + 1000, a.sink));
+  EXPECT_FALSE(a.node.emptied(a.sink.stored("k"), noon_ms + 999));
+  EXPECT_TRUE(a.node.adopt("k", a.node.emptied(a.sink.stored("k"), noon_ms + 1000).value_or(""), a.sink));
   a.apply(older, "k");
   EXPECT_EQ(a.winner("k")->value, "");
   EXPECT_TRUE(expired(a.winner("k")->expires_at, noon_ms)) << "also for a clock that is behind";
@@ -65,7 +65,7 @@ TEST(Vnode, OnlyTheExpiredSiblingsAreEmptied) {
   test_replica a(siblings, 1);
   a.give("k", "expires", noon, nullptr, 1000);
   a.give("k", "stays", noon);
-  EXPECT_TRUE(a.node.empty_expired("k", std::string{a.sink.stored("k")}, noon_ms + 1000, a.sink));
+  EXPECT_TRUE(a.node.adopt("k", a.node.emptied(a.sink.stored("k"), noon_ms + 1000).value_or(""), a.sink));
   EXPECT_EQ(a.values("k"), (values{"", "stays"}));
 }
 
