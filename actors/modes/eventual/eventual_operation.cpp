@@ -176,6 +176,9 @@ void eventual_operation::send(node_id to, replica_op op) {
 }
 
 std::optional<node_id> eventual_operation::next_fallback() {
+  // New hints would hold back the tombstones whose space the removal of a fenced member needs.
+  if (put_ && context_.env->shared->disks.any_is_full() && context_.peers.ring().last_fencing() != 0)
+    return std::nullopt;
   if (!bucket->sloppy)
     return std::nullopt;
   const auto& list = context_.peers.preference_list(partition, *bucket);
