@@ -218,6 +218,15 @@ void add_disks(const node_state& st, nlohmann::json& status, std::map<std::strin
   counters["disk_reserve_bytes"] = own.reserve;
 }
 
+void add_tombstones(const protocol::tombstone_outlook& x, nlohmann::json& status,
+                    std::map<std::string, uint64_t>& counters) {
+  if (!x.warning.empty())
+    status["tombstones"] = x.warning;
+  counters["tombstone_bytes"] = x.load.bytes;
+  counters["tombstone_bytes_max"] = x.bytes_max;
+  counters["tombstone_level"] = static_cast<uint64_t>(x.level);
+}
+
 /// Adds the slow members with the cause, and the advice for links that are too slow for the leases.
 void add_slow_members(const node_state& st, nlohmann::json& status, std::map<std::string, uint64_t>& counters) {
   auto report = st.env->shared->condition.get().slow;
@@ -351,6 +360,7 @@ void on_status(node_self self, const status_query& query) {
         st, protocol::safety_of(*st.ring, who_takes_requests(st), st.env->shared->condition.get().directories));
   add_slow_members(st, all->status, all->sums);
   add_disks(st, all->status, all->sums);
+  add_tombstones(st.tombstones, all->status, all->sums);
   add_incidents(st, all->status);
   all->answer = query.answer;
   auto children = st.coordinators;

@@ -120,6 +120,16 @@ groups:
             `crema ctl status` shows which other nodes are short of space.
           docs: docs/guide/troubleshooting.md#a-full-disk
 
+      - alert: CremaTombstonesPileUp
+        expr: crema_node_tombstone_level > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            Tombstones for an absent member are stopping writes at {{ $labels.instance }}, or soon will: start or remove the member that
+            `crema ctl status` names.
+          docs: docs/guide/change-the-cluster.md#remove-or-replace-a-node
+
       - alert: CremaNodesDown
         # Two or more, or all that there are, or the job has no targets.
         expr: |

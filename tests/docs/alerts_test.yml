@@ -118,6 +118,16 @@ tests:
         eval_time: 355m
         exp_samples: [{labels: '{alertname="CremaDiskFull"}', value: 1}, {labels: '{alertname="CremaDiskFillsUp"}', value: 1}]
 
+  - name: Tombstones pile up.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="crema", instance="a"}', values: 1x10}
+      - {series: 'crema_node_tombstone_level{job="crema", instance="a"}', values: 0x4 1x5}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="CremaTombstonesPileUp"}', value: 1}]
+
   - name: A member is slow, and later all links are.
     interval: 1m
     input_series:
