@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -32,6 +33,7 @@ struct replica_op {
     /// request takes effect once, however often it is sent. Since version 15.
     run = 5,
     /// All owners have the writes in `data` (protocol/data/vnode_clocks.hpp). Not answered. Since version 15.
+    /// With a context, since version 31: all but that node_set had them before their clocks reached `time`.
     everywhere = 6,
     /// To a backup that has a read permit: as `run`, for read-only commands. Refused as `behind` if only the primary
     /// can answer. Since version 15.
@@ -86,6 +88,9 @@ struct replica_op {
   /// run, if its reply is awaited (protocol/modes/strong/blocking/awaited_notes.hpp): the sender has the outcomes of
   /// its awaited requests to this partition that have lower numbers. Since version 25.
   uint64_t settled_below = 0;
+  /// put, amend, and reads with a context: session_marks::sole_source, for a replica that recovers from a crash of its
+  /// machine. `time` of such a read is the session's newest timestamp. Since version 31.
+  replica_id sole_source = 0;
 
   vnode_id vnode() const { return {bucket, partition}; }
   bool gives() const { return what == kind::put || what == kind::amend; }
@@ -142,6 +147,11 @@ struct replica_answer {
   bool is_long = false;     ///< progress: the request itself is the long one.
   bool has_crossed = false; ///< ran: the reply may show writes across partitions. Since version 30.
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.
+  /// written, in a causal bucket: how far the replica's clock was ahead of the delta. Since version 31.
+  timestamp clock_lead = 0;
+  /// given, object, outline, digest: set by a replica that recovers from a crash of its machine, to its id if it can
+  /// stay the session's sole source, and else to 0. Since version 31.
+  std::optional<replica_id> sole_source{};
 
   /// progress: the time of a probe after which the request had still not taken effect, and work went on. 0: none.
   std::chrono::nanoseconds probed_at() const { return std::chrono::nanoseconds{time}; }

@@ -4,20 +4,22 @@
 //   operation kind | varint request | varint bucket | varint partition | bytes key, and then
 //             put    bytes value | varint ttl | varint time | varint expiry, since version 14
 //                    | bytes past, since version 15 | bytes context, if the kind says so
+//                    | varint sole source, since version 31
 //             amend  as put, since version 16
 //             get, digest, outline  if the kind says so: bytes context | bytes past, since version 22
+//                    | varint sole source, varint time, since version 31
 //             get    then, if the kind says so: bytes selection, since version 30
 //             apply  bytes delta | u64 replica id | varint counter | u64 time
-//             everywhere  bytes clocks, since version 15
+//             everywhere  bytes clocks, since version 15 | if the kind says so: bytes members, u64 time
 //             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
 //                    | varint settled below, since version 25
 //             follower_read  bytes request | varint term | varint index, since version 15
 //             pause  varint milliseconds, since version 17
 //             probe  u64 client | varint number | varint time, since version 26
 //             piece  bytes data, since version 28
-//   answer    kind | varint request, and then
+//   answer    kind | varint request | u64 sole source, if the kind says so, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
-//             written varint time
+//             written varint time | varint lead of the clock, if the kind says so
 //             object, outline  u64 digest | u64 clock, if the kind says so | bytes object
 //             digest  u64 digest | u64 clock, if the kind says so
 //             refused status | u64 time | bytes reason
@@ -57,6 +59,8 @@ constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
 constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_in_order = 0x10; // apply, since version 31
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
+constexpr uint8_t flag_lead = 0x20;     // written, since version 31
+constexpr uint8_t flag_source = 0x10;   // given, object, outline, digest, since version 31
 
 constexpr bool reads(replica_op::kind what) {
   using kind = replica_op::kind;
@@ -67,6 +71,7 @@ constexpr uint8_t flags_of(replica_op::kind what) {
   return flag_fallback | (what == kind::put                            ? flag_remove | flag_context | flag_any_time
                           : what == kind::apply || what == kind::amend ? flag_any_time
                           : reads(what)                                ? flag_context | flag_by_clock
+                          : what == kind::everywhere                   ? flag_context
                           : what == kind::run                          ? flag_pieces
                                                                        : 0);
 }
@@ -83,6 +88,12 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
          : what == kind::ran                             ? of_replies
          : what == kind::progress                        ? flag_long | flag_durable
                                                          : 0;
+}
+
+constexpr uint8_t session_flags_of(replica_answer::kind what, uint16_t version) {
+  using kind = replica_answer::kind;
+  auto has_source = what == kind::given || what == kind::object || what == kind::outline || what == kind::digest;
+  return version < first_with_sites ? 0 : has_source ? flag_source : what == kind::written ? flag_lead : 0;
 }
 
 constexpr uint16_t first_with_expiry = 14;
@@ -108,7 +119,7 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
   const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order, bucket,
                partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link,
-               after, settled_below] = x;
+               after, settled_below, sole_source] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
   const auto with_clock = by_clock && version >= first_with_witnesses;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
@@ -134,6 +145,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
       out.bytes(past);
     if (with_context && what == kind::put)
       out.bytes(context);
+    if (version >= first_with_sites)
+      out.varint(sole_source);
   } else if (what == kind::apply) {
     out.bytes(data);
     out.u64(dot_replica);
@@ -159,10 +172,18 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.varint(ttl_ms);
   } else if (what == kind::everywhere || what == kind::piece) {
     out.bytes(data);
+    if (with_context && what == kind::everywhere) {
+      out.bytes(context);
+      out.u64(time);
+    }
   } else if (with_context) {
     out.bytes(context);
     if (version >= first_with_excerpts)
       out.bytes(past);
+    if (version >= first_with_sites) {
+      out.varint(sole_source);
+      out.varint(time);
+    }
   }
   if (selects)
     out.bytes(data);
@@ -171,11 +192,15 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
-               has_crossed, data] = x;
+               has_crossed, data, clock_lead, sole_source] = x;
+  auto of_session =
+      ((sole_source ? flag_source : 0) | (clock_lead != 0 ? flag_lead : 0)) & session_flags_of(what, version);
   auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0) |
                (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
-  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version))));
+  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session));
   out.varint(request);
+  if (of_session == flag_source)
+    out.u64(sole_source.value_or(0));
   switch (what) {
   case kind::given:
     out.u64(dot_replica);
@@ -186,6 +211,8 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   case kind::written:
   case kind::progress:
     out.varint(time);
+    if (of_session == flag_lead)
+      out.varint(clock_lead);
     break;
   case kind::object:
   case kind::outline:
@@ -271,6 +298,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
       x.past = in.bytes();
     if (x.has_context)
       x.context = in.bytes();
+    x.sole_source = version >= first_with_sites ? in.varint() : 0;
   } else if (x.what == kind::apply) {
     x.data = in.bytes();
     x.dot_replica = in.u64();
@@ -294,10 +322,18 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.ttl_ms = in.varint();
   } else if (x.what == kind::everywhere || x.what == kind::piece) {
     x.data = in.bytes();
+    if (x.has_context) {
+      x.context = in.bytes();
+      x.time = in.u64();
+    }
   } else if (x.has_context) {
     x.context = in.bytes();
     if (version >= first_with_excerpts)
       x.past = in.bytes();
+    if (version >= first_with_sites) {
+      x.sole_source = in.varint();
+      x.time = in.varint();
+    }
   }
   if (selects)
     x.data = in.bytes();
@@ -314,7 +350,8 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
                                                            : kind::piece))
     return false;
   x.what = static_cast<kind>(what);
-  if ((head & ~kind_mask & ~flags_of(x.what, version)) != 0)
+  auto of_session = head & session_flags_of(x.what, version);
+  if ((head & ~kind_mask & ~flags_of(x.what, version)) != of_session)
     return false;
   x.durable = (head & flag_durable) != 0;
   x.fresh = (head & flag_fresh) != 0;
@@ -322,6 +359,8 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   x.is_long = x.what == kind::progress && (head & flag_long) != 0;
   x.has_crossed = x.what == kind::ran && (head & flag_crossed) != 0;
   x.request = in.varint();
+  if (of_session == flag_source)
+    x.sole_source = in.u64();
   switch (x.what) {
   case kind::given:
     x.dot_replica = in.u64();
@@ -332,6 +371,8 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   case kind::written:
   case kind::progress:
     x.time = in.varint();
+    if (of_session == flag_lead && (x.clock_lead = in.varint()) == 0)
+      in.fail();
     break;
   case kind::object:
   case kind::outline:

@@ -208,14 +208,15 @@ struct sync_state {
   std::map<node_id, uint64_t> directories_met;
   // protocol::settled_writes, with the last message of a round.
   timestamp settled = 0, restored_newest = 0, restored_when = 0;
+  std::string absences; ///< A protocol::absence_note, with the last message of a round.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, sync_state& x) {
-    return inspect_versioned(f, "crema::sync_state", x.version, x.epoch, x.from, x.incarnation, x.sequence, x.full,
-                             x.notes, x.latest, x.wall_ms, x.asks, x.answers, x.bearable, x.moves, x.waits, x.directory,
-                             x.directories_met, since(first_with_modes, x.version, x.settled),
-                             since(first_with_modes, x.version, x.restored_newest),
-                             since(first_with_modes, x.version, x.restored_when));
+    return inspect_versioned(
+        f, "crema::sync_state", x.version, x.epoch, x.from, x.incarnation, x.sequence, x.full, x.notes, x.latest,
+        x.wall_ms, x.asks, x.answers, x.bearable, x.moves, x.waits, x.directory, x.directories_met,
+        since(first_with_modes, x.version, x.settled), since(first_with_modes, x.version, x.restored_newest),
+        since(first_with_modes, x.version, x.restored_when), since(first_with_sites, x.version, x.absences));
   }
 };
 
@@ -252,13 +253,14 @@ struct scrub_request : vnode_request<scrub_request> {
   uint64_t expires_ms = 0; ///< Values that expire at or before this count as deleted.
   uint64_t seed = 0;       ///< Not 0: the answer has only `until`, which is a random key or empty.
   bool heads_only = false; ///< For a listing: the hash of a large convergent key comes from its head.
+  std::string past{};      ///< For a listing: the excerpt of a session's past, if it has summaries.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_request& x) {
-    return inspect_versioned(f, "crema::scrub_request", x.version, x.epoch, x.bucket, x.partition, x.after, x.until,
-                             x.list, x.keys_max, x.bytes_max, x.expires_ms,
-                             since(first_with_listed_ranges, x.version, x.seed),
-                             since(first_with_periods, x.version, x.heads_only));
+    return inspect_versioned(
+        f, "crema::scrub_request", x.version, x.epoch, x.bucket, x.partition, x.after, x.until, x.list, x.keys_max,
+        x.bytes_max, x.expires_ms, since(first_with_listed_ranges, x.version, x.seed),
+        since(first_with_periods, x.version, x.heads_only), since(first_with_sites, x.version, x.past));
   }
 };
 
@@ -281,12 +283,13 @@ struct scrub_found {
   uint64_t bytes = 0; ///< Of these.
   uint64_t hash = 0;  ///< protocol::range_hash
   std::vector<listed_key> listed;
-  std::string clock; ///< If keys are listed: what they reflect.
+  std::string clock;           ///< If keys are listed: what they reflect.
+  bool has_summarized = false; ///< They also reflect the writes behind the summaries of the request.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_found& x) {
     return inspect_versioned(f, "crema::scrub_found", x.version, x.end, x.until, x.keys, x.bytes, x.hash, x.listed,
-                             x.clock);
+                             x.clock, since(first_with_sites, x.version, x.has_summarized));
   }
 };
 

@@ -77,6 +77,9 @@ struct coordinator_state : request_port, listing_port {
       p.route.via ? send_relayed(p) : send_out(p, shard);
   }
   void note_everywhere(vnode_id vnode, const dot& write) override { everywhere.add(vnode, write); }
+  void note_present(vnode_id vnode, const dot& write, const protocol::node_set& lacking, timestamp time) override {
+    present.add(vnode, write, lacking, time);
+  }
   void reply(const std::shared_ptr<reply_sink>& sink, client_reply r) override {
     if (r.explained == nullptr || r.explained->for_trace)
       return deliver(sink, std::move(r));
@@ -240,9 +243,10 @@ struct coordinator_state : request_port, listing_port {
     flush_pending = false;
     table->next_turn();
     auto at = now();
-    everywhere.tell(
-        *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
-        [this](node_id to, replica_op op) { send(to, std::move(op)); });
+    for (auto* notes : {&everywhere, &present})
+      notes->tell(
+          *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
+          [this](node_id to, replica_op op) { send(to, std::move(op)); });
     send_all();
     pieces.flush(*self, *env, [this](node_id node, uint64_t request) {
       return table->on_sending(request) ? peers[to_index(node)].time : 0;
@@ -255,7 +259,7 @@ struct coordinator_state : request_port, listing_port {
       if (auto load = table->take_load(); load.took.count() > 0)
         self->send(handoff, load);
     }
-    if (!tick_pending && !(table->idle() && everywhere.empty())) {
+    if (!tick_pending && !(table->idle() && everywhere.empty() && present.empty())) {
       tick_pending = true;
       self->remind(tick_interval, caf::make_message(tick{}));
     }
@@ -273,6 +277,8 @@ struct coordinator_state : request_port, listing_port {
     for (const auto& m : ring->members)
       peer_of(m.id);
     everywhere.clear();
+    present.clear();
+    env->shared.write().settled.note_vacating(ring->last_vacating);
   }
   /// It may be linked before this actor knows the ring that names it.
   peer& peer_of(node_id id) {
@@ -296,7 +302,7 @@ struct coordinator_state : request_port, listing_port {
   caf::actor ring_manager; // Null until the first ring arrives.
   std::vector<peer> peers; // By node index.
   std::vector<std::pair<std::shared_ptr<reply_sink>, std::vector<client_reply>>> replies;
-  everywhere_notes everywhere;
+  everywhere_notes everywhere, present;
   request_pieces pieces;
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
   ring_borrower borrower;
@@ -383,8 +389,10 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         s.table->on_time(now); // After a standstill: what is over does not go on.
         s.table->begin_answers();
         for (auto& a : batch.answers) {
-          if (a.fresh)
+          if (a.fresh) {
             s.everywhere.hurry();
+            s.present.hurry();
+          }
           if (has_many_members(a))
             s.leave_lane();
           s.table->on_answer(batch.from, std::move(a), now);

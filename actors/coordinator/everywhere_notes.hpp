@@ -3,6 +3,7 @@
 #pragma once
 
 #include "messages/replica.hpp"
+#include "protocol/data/node_set.hpp"
 #include "protocol/data/vnode_clocks.hpp"
 #include "protocol/ring/ring.hpp"
 
@@ -17,6 +18,14 @@ namespace crema {
 class everywhere_notes {
 public:
   void add(vnode_id vnode, const dot& write) { notes_.emplace_back(vnode, write); }
+  /// For a write that absent members lack, as in present_writes::add(). Such notes need an instance of their own.
+  void add(vnode_id vnode, const dot& write, const protocol::node_set& lacking, timestamp time) {
+    if (notes_.empty())
+      lacking_ = {};
+    lacking_.join(lacking);
+    time_ = std::max(time_, time);
+    add(vnode, write);
+  }
   bool empty() const { return notes_.empty(); }
   /// What was true of other owners.
   void clear() { notes_.clear(); }
@@ -59,6 +68,9 @@ private:
       auto& op = ops[vnode.partition % shards];
       op.what = replica_op::kind::everywhere;
       op.partition = vnode.partition;
+      op.has_context = !lacking_.empty();
+      op.context = lacking_.bytes();
+      op.time = time_;
       protocol::append_clock(op.data, vnode, writes);
     }
     return ops;
@@ -66,6 +78,8 @@ private:
 
   std::vector<std::pair<vnode_id, dot>> notes_;
   std::chrono::nanoseconds told_{};
+  protocol::node_set lacking_;
+  timestamp time_ = 0;
   bool hurried_ = false;
 };
 

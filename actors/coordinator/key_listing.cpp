@@ -26,9 +26,13 @@ public:
       : port_(port), bucket_(bucket), query_(std::move(query)) {
     seen_.absorb(query_.what.seen.of_key);
     unknown_ = seen_.of_partition(vnode());
+    lacks_summarized_ = !seen_.summaries().empty();
   }
 
   void begin() {
+    if (seen_.marks().vacating > port_.nodes().ring().epoch)
+      return fail(errc::unseen, fmt::format("this session has seen epoch {}, which this node does not know yet",
+                                            seen_.marks().vacating));
     if (auto why = why_out_of_scope(); !why.empty())
       return leave_out(std::move(why));
     if (!query_.what.type.empty() && query_.what.type != "string" && !has_types() && !bucket_.is_convergent())
@@ -178,6 +182,8 @@ private:
   void ask_next() {
     auto look = request_to_owner();
     look.list = true;
+    if (lacks_summarized_)
+      look.past = query_.what.seen.of_key;
     port_.look(
         owners_[asked_++], std::move(look),
         [self = shared_from_this()](const scrub_found* found, const std::string& why) { self->on_found(found, why); });
@@ -199,9 +205,10 @@ private:
     page_.examined = std::max(page_.examined, found->keys);
     pages_.push_back(std::move(page));
     unknown_.subtract(protocol::dot_clock::decode(found->clock).value_or(protocol::dot_clock{}));
+    lacks_summarized_ = lacks_summarized_ && !found->has_summarized;
     if (pages_.size() < needed_)
       return;
-    if (!unknown_.empty()) {
+    if (!unknown_.empty() || lacks_summarized_) {
       if (asked_ == owners_.size())
         return fail(errc::unseen, what_is_unseen());
       ++needed_;
@@ -214,7 +221,8 @@ private:
     std::vector<std::string> names(owners_.size());
     std::transform(owners_.begin(), owners_.end(), names.begin(), [this](node_id node) { return port_.name_of(node); });
     return fmt::format("no owner in reach ({}) has all that this session has seen of partition {}: {}",
-                       fmt::join(names, ", "), query_.what.partition, in_words(unknown_));
+                       fmt::join(names, ", "), query_.what.partition,
+                       unknown_.empty() ? "writes that absent members lack" : in_words(unknown_));
   }
 
   void settle(protocol::joined_page all) {
@@ -347,6 +355,7 @@ private:
   protocol::dot_clock unknown_;       // The writes in it that no answer has accounted for yet.
   protocol::causal::session learned_; // By reading the keys.
   std::vector<std::string> read_;     // Keys that are being read, or deleted.
+  bool lacks_summarized_ = false;     // No answer has accounted for the summaries of the session yet.
   size_t waiting_ = 0;
   key_page page_;
 };

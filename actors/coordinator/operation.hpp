@@ -34,6 +34,9 @@ public:
   virtual void send(node_id to, replica_op op) = 0;
   /// Records that all owners have the write. The members are told in batches.
   virtual void note_everywhere(vnode_id vnode, const dot& write) = 0;
+  /// The same for a write that only absent members lack (present_writes::add).
+  virtual void note_present(vnode_id /*vnode*/, const dot& /*write*/, const protocol::node_set& /*lacking*/,
+                            timestamp /*time*/) {}
   virtual void reply(const std::shared_ptr<reply_sink>& sink, client_reply reply) = 0;
   virtual void repair(repair_wanted wanted) = 0;
   /// Asks for the newer ring that a peer knows, because requests wait for it.

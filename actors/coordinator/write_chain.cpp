@@ -22,7 +22,7 @@ client_request write_chain::take_next(uint32_t partitions, bool as_pipelined_wri
     ++next_;
   ++running_;
   write.seen.latest = session_.latest();
-  write.seen.past = as_pipelined_write ? std::string{} : session_.encoded_past();
+  write.seen.past = as_pipelined_write ? protocol::past{session_.seen().marks()}.encode() : session_.encoded_past();
   if (write.read_first)
     write.seen.of_key =
         session_.seen().excerpt({write.bucket, protocol::partition_of(write.key, partitions)}, write.key).encode();

@@ -3,6 +3,7 @@
 //
 //   tick ──▶ report_request to the shards ──▶ shard_report, once on disk ──▶ sync_state to peers, plan, tasks
 //   sync_state from a peer ──▶ mirror; plan and tasks at once only if a vnode waits, or the peer is just back
+#include "actors/handoff/absence_rounds.hpp"
 #include "actors/handoff/read_repairs.hpp"
 #include "actors/handoff/scrubber.hpp"
 #include "actors/handoff/stored_numbers.hpp"
@@ -21,6 +22,7 @@ struct handoff_state : sync_context {
   read_repairs repairs{*this};
   sync_points points{*this, rounds};
   scrubber scrubs{*this};
+  std::unique_ptr<absence_rounds> absences;
   protocol::sync_backlog backlog;
   sync_status status{*this, rounds, sessions};
 
@@ -41,7 +43,8 @@ bool moves(handoff_self self) {
 }
 
 void tell(handoff_self self, node_id node, const sync_context::peer& to) {
-  self->state.rounds.tell(node, to, {moves(self), self->state.sessions.waits_for_long()});
+  self->state.rounds.tell(node, to, {moves(self), self->state.sessions.waits_for_long()},
+                          self->state.absences->note_for(node));
 }
 
 void note_founding(handoff_self self) {
@@ -158,11 +161,14 @@ void tell_moves(handoff_self self) {
 
 void on_report(handoff_self self, shard_report& report) {
   auto& st = self->state;
+  st.absences->on_report(report);
   st.rounds.on_report(report);
   st.points.note_report(report.shard);
   if (!st.rounds.end_if_last())
     return;
   note_founding(self);
+  if (st.rounds.epoch_told() == st.ring->epoch)
+    st.absences->end_round();
   for (const auto& [node, p] : st.peers)
     tell(self, node, p);
   tell_moves(self);
@@ -210,6 +216,7 @@ void on_state(handoff_self self, const sync_state& x) {
                          {id, static_cast<protocol::vnode_role>(n.role), static_cast<protocol::vnode_state>(n.state),
                           std::move(*clock), n.bootstrapped_with_you, n.copying});
   }
+  st.absences->on_state(x);
   if (x.directory != 0) {
     st.planner->set_peer_directories(x.from, {x.directory, x.directories_met});
     st.rounds.note_directory(x.from, x.directory);
@@ -233,6 +240,7 @@ void on_state(handoff_self self, const sync_state& x) {
 void on_liveness(handoff_self self, const peer_liveness& x) {
   auto& st = self->state;
   auto found = st.peers.find(x.node);
+  st.absences->on_liveness(x.node, x.up && found != st.peers.end());
   if (!x.up || found == st.peers.end())
     return st.backlog.on_down(x.node);
   st.backlog.on_up(x.node, st.planner->ask());
@@ -259,6 +267,7 @@ void on_linked(handoff_self self, const peer_linked& x) {
   if (protocol::planted(protocol::bug::numbers_anew))
     st.rounds.restart_numbers(x.node);
   st.planner->linked(x.node);
+  st.absences->on_liveness(x.node, true);
   st.backlog.on_up(x.node, st.planner->ask());
   tell(self, x.node, p);
   self->state.rounds.ask_for_reports(); // What is newer than the last round.
@@ -288,6 +297,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.replicas[env->self] = std::move(local_replicas);
   st.planner = std::make_unique<protocol::sync_planner>(env->self, st.ring, lost_after(env->config));
   st.budget = protocol::sync_budget{uint64_t{env->config.sync.mb_per_s_max} << 20};
+  st.absences = std::make_unique<absence_rounds>(st);
   st.scrubs.start(memory);
   note_restored(self, memory.restored, memory.newest);
   st.all_restored = memory.all_restored;
@@ -335,6 +345,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         self->state.replicas.erase(x.node);
         self->state.peers.erase(x.node);
         self->state.planner->unlinked(x.node);
+        self->state.absences->on_liveness(x.node, false);
         self->state.backlog.on_down(x.node);
         self->state.sessions.stop_waiting_for(x.node);
       },
@@ -345,6 +356,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());
         s.ring = x.ring;
         s.planner->on_ring(x.ring);
+        s.absences->publish();
         s.sessions.forget_due_refills();
         self->state.rounds.ask_for_reports();
       },

@@ -72,7 +72,7 @@ void sync_rounds::send_state(node_id node, const sync_context::peer& to, activit
   ctx_.self->send(to.handoff, std::move(message));
 }
 
-void sync_rounds::tell(node_id node, const sync_context::peer& to, activity own) {
+void sync_rounds::tell(node_id node, const sync_context::peer& to, activity own, std::string absences) {
   auto news = ctx_.planner->take_news(node);
   sync_state message;
   message.full = news.full;
@@ -98,6 +98,7 @@ void sync_rounds::tell(node_id node, const sync_context::peer& to, activity own)
   message.latest = *earliest; // 0 until every shard has reported: then it says nothing.
   message.wall_ms = ctx_.env->wall_ms();
   const auto& settled = ctx_.planner->settled_here();
+  message.absences = std::move(absences);
   message.settled = settled.until;
   message.restored_newest = settled.restored.newest;
   message.restored_when = settled.restored.when;

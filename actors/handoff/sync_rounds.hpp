@@ -29,7 +29,7 @@ public:
   bool end_if_last();
   void next_if_wanted();
   /// Sends a peer what has changed, in messages that a slow link can carry. The last one has the times.
-  void tell(node_id node, const sync_context::peer& to, activity own);
+  void tell(node_id node, const sync_context::peer& to, activity own, std::string absences);
   /// Asks peers for an early round, for the sake of copies that wait for one.
   void hurry_peers();
   void restart_numbers(node_id node) { sent_.erase(node); }

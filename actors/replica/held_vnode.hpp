@@ -33,7 +33,11 @@ struct held_vnode {
   protocol::dot_clock trimmed; // What is no longer in the log.
   /// Of a bucket with sessions: what all owners have, as far as was heard since the start.
   protocol::dot_clock everywhere;
-  bool after_crash = false;                 // Catching up, with all that was on disk.
+  /// While it recovers from a crash: the writes that depend on none that the crash can have taken.
+  std::optional<protocol::dot_clock> self_contained;
+  /// A crash of the machine may have taken acknowledged writes. The vnode recovers until it is complete, and is then in
+  /// doubt about summaries until it has met all other owners.
+  bool after_crash = false;
   bool changed = true;                      // Since the last report.
   static constexpr uint32_t pasts_rest = 8; // A look at due entries sorts what has just been written.
   bool has_due_entries = false;
@@ -60,6 +64,7 @@ struct held_vnode {
   std::string swept_until;                              // The last of those that was erased.
 
   bool whole() const { return protocol::is_whole(state); }
+  bool recovers() const { return after_crash && state == protocol::vnode_state::catching_up; }
   void count_held(std::string_view key, size_t object_bytes) {
     if (keys == nullptr)
       return;

@@ -1,5 +1,6 @@
 #include "actors/replica/read_queue.hpp"
 
+#include "actors/replica/session_checks.hpp"
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/data/outline.hpp"
@@ -53,7 +54,7 @@ void read_queue::answer_reads(const answer_fn& answer) {
 
 /// Not while the clock has writes that reads do not see yet.
 bool read_queue::tells_clock(const read& r) const {
-  return r.by_clock && !r.seen && !commit_.waiting() && commit_.batch().operations() == 0;
+  return r.by_clock && !r.seen && !r.at->recovers() && !commit_.waiting() && commit_.batch().operations() == 0;
 }
 
 /// For a key that is not in memory: the clock in place of its digest, or a refusal.
@@ -137,6 +138,24 @@ bool read_queue::read_large(const read& r, bool may_write, const answer_fn& answ
   return true;
 }
 
+bool read_queue::lacks_summarized(const read& r, std::string_view stored) const {
+  auto excerpt = protocol::past::decode(r.excerpt);
+  if (!excerpt || excerpt->summaries().empty())
+    return false;
+  auto readable = r.at->node.clock();
+  if (const auto* unwritten = commit_.unwritten(r.at->node.id()))
+    readable.subtract(*unwritten);
+  return !has_summarized_writes(*env_, {vnodes_.ring(), env_->self, r.at->id, readable, r.at->after_crash}, *excerpt,
+                                protocol::skim_lww(stored).value_or(protocol::lww_view{}).place().time);
+}
+
+/// For a vnode that recovers. A register that is the newest write of the session, or newer, wins over any lost one.
+bool read_queue::may_have_lost(const read& r, std::string_view stored) const {
+  auto x = protocol::skim_lww(stored).value_or(protocol::lww_view{}).place();
+  auto is_newest = r.latest != 0 && (x.time > r.latest || (x.time == r.latest && x.id.replica == vnodes_.self()));
+  return !is_newest && !is_untouched_by_crash(*r.at, vnodes_.self(), r.sole_source);
+}
+
 /// A session must not go back in time: a replica that lacks a write that the session has seen of the key does not
 /// answer, unless the stored version has replaced that write.
 std::optional<replica_answer> read_queue::refuse_as_behind(const read& r, std::string_view stored) const {
@@ -150,22 +169,32 @@ std::optional<replica_answer> read_queue::refuse_as_behind(const read& r, std::s
   if (!lacking.empty() && !r.excerpt.empty() && !planted(bug::overwritten_awaited))
     if (auto excerpt = protocol::past::decode(r.excerpt))
       lacking.meet(excerpt->not_replaced_by(stored));
-  if (lacking.empty() || planted(bug::session_ignored))
+  if ((lacking.empty() && !lacks_summarized(r, stored)) || planted(bug::session_ignored))
     return std::nullopt;
   replica_answer a;
   a.request = r.request;
   a.status = errc::behind;
-  a.data = fmt::format("{} lacks {} of the writes that the session has seen", env_->name, lacking.size());
+  a.data = lacking.empty()
+               ? env_->name + " may lack writes that were made while members were absent"
+               : fmt::format("{} lacks {} of the writes that the session has seen", env_->name, lacking.size());
   return a;
 }
 
 replica_answer read_queue::answer_to(const read& r, std::string_view stored, const storage::status& what,
                                      bool is_selected) {
-  if (r.seen && !r.seen->empty())
+  if (r.seen && !(r.seen->empty() && r.excerpt.empty()))
     if (auto refused = refuse_as_behind(r, stored))
       return std::move(*refused);
   replica_answer a;
   a.request = r.request;
+  if (r.at->recovers()) {
+    if (may_have_lost(r, stored)) {
+      a.status = errc::incomplete;
+      a.data = env_->name + " may have lost writes in a crash of its machine";
+      return a;
+    }
+    a.sole_source = is_self_contained(*r.at, stored) ? vnodes_.self() : 0;
+  }
   auto is_readable = what.ok();
   std::optional<std::string> selected;
   auto is_convergent = r.at->node.rule() == conflict_rule::crdt;

@@ -19,7 +19,9 @@ public:
     std::optional<protocol::dot_clock> seen; // By the session that asks.
     std::string excerpt;                     // replica_op::past
     bool by_clock;
-    std::string selection; // The wanted part of a convergent object. Empty: all of it.
+    std::string selection;      // The wanted part of a convergent object. Empty: all of it.
+    replica_id sole_source = 0; // As in replica_op,
+    timestamp latest = 0;       // and its time.
   };
 
   read_queue(env_ptr env, group_commit& commit, vnode_table& vnodes, convergent_keys& convergent)
@@ -45,6 +47,8 @@ private:
   /// @param may_write it runs as a job. @returns false if it has to.
   bool read_large(const read& r, bool may_write, const answer_fn& answer);
   std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;
+  bool lacks_summarized(const read& r, std::string_view stored) const;
+  bool may_have_lost(const read& r, std::string_view stored) const;
 
   env_ptr env_;
   group_commit& commit_;

@@ -237,6 +237,7 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   pages_.forget_ahead(at.id);
   copy.state = at.state == vnode_state::complete ? vnode_state::complete : vnode_state::catching_up;
   copy.epoch = at.epoch;
+  copy.after_crash = at.after_crash && at.state == vnode_state::complete;
   copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
   at = std::move(copy);

@@ -37,8 +37,12 @@ template <class Request>
 result<void> check(replica_self self, const Request& x) {
   if (!self->state.env->speaks.include(x.version))
     return fail(errc::unknown_version, fmt::format("{} does not speak version {}", self->state.env->name, x.version));
-  if (self->state.work->stale(x.epoch, partition_of(x)))
+  if (self->state.work->stale(x.epoch, partition_of(x)) || self->state.work->predates_vacating(x.epoch, x.bucket))
     return fail(errc::stale_epoch, fmt::format("epoch {} is older than {}", x.epoch, self->state.work->epoch()));
+  // A repair by another node must not overtake a ring, which may vacate a member. A read repair starts with the clock.
+  constexpr auto is_repair = std::is_same_v<Request, clock_request> || std::is_same_v<Request, key_repairs>;
+  if (is_repair && x.epoch > self->state.work->epoch() && self->state.work->has_sessions(x.bucket))
+    return fail(errc::stale_epoch, fmt::format("{} does not know epoch {} yet", self->state.env->name, x.epoch));
   return {};
 }
 

@@ -42,9 +42,14 @@ bool take_note(replica_state& st, uint64_t epoch, const replica_op& op) {
   if (op.what == replica_op::kind::pause)
     st.paused.pause(op, st.env->own_time());
   if (op.what == replica_op::kind::everywhere)
-    for (const auto& [vnode, writes] : protocol::decode_clocks(op.data).value_or(protocol::vnode_clocks{}))
-      if (!st.work->stale(epoch, vnode.partition)) // Else it says so of other owners.
+    for (const auto& [vnode, writes] : protocol::decode_clocks(op.data).value_or(protocol::vnode_clocks{})) {
+      if (st.work->stale(epoch, vnode.partition)) // It says so of other owners.
+        continue;
+      if (op.has_context)
+        st.env->shared.write().settled.note_present(vnode, writes, protocol::node_set{op.context}, op.time);
+      else
         st.work->note_everywhere(vnode, writes);
+    }
   return op.what == replica_op::kind::pause || op.what == replica_op::kind::everywhere;
 }
 

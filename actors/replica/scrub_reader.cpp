@@ -1,5 +1,6 @@
 #include "actors/replica/scrub_reader.hpp"
 
+#include "actors/replica/session_checks.hpp"
 #include "base/key_sample.hpp"
 #include "base/listed_range.hpp"
 #include "protocol/sync/scrub.hpp"
@@ -55,6 +56,10 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
   if (request.list) {
     found.keys += gaps / gaps_per_key;
     found.clock = at->node.clock().encode();
+    auto seen = protocol::past::decode(request.past);
+    found.has_summarized =
+        seen &&
+        has_summarized_writes(*env_, {vnodes_.ring(), env_->self, at->id, at->node.clock(), at->after_crash}, *seen);
   }
   return found;
 }

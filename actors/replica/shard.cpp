@@ -33,6 +33,7 @@ shard::shard(env_ptr env, std::shared_ptr<storage::store> store, replica_id self
 }
 
 void shard::adopt_ring(protocol::ring_ptr ring) {
+  env_->shared.write().settled.note_vacating(ring->last_vacating);
   for (auto id : vnodes_.adopt_ring(std::move(ring)))
     pages_.forget_ahead(id);
   tell_partitions([](own_partitions& x) { x.on_ring(); });
@@ -210,7 +211,12 @@ bool shard::stale(uint64_t epoch, const replica_op& op) const {
     if (auto roles = ring.roles.find({op.bucket, op.partition});
         roles != ring.roles.end() && epoch < roles->second.term)
       return true;
-  return stale(epoch, op.partition);
+  return stale(epoch, op.partition) || (!op.writes() && predates_vacating(epoch, op.bucket));
+}
+
+bool shard::has_sessions(bucket_id id) const {
+  const auto* bucket = vnodes_.ring().find_bucket(id);
+  return bucket != nullptr && bucket->has_sessions();
 }
 
 result<std::string> shard::clock_of(vnode_id id) {
@@ -227,7 +233,9 @@ void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_
     auto* at = vnodes_.get(task.vnode);
     if (at == nullptr || !protocol::opens(vnodes_.ring(), task, at->role, at->state, at->node.clock()))
       continue;
-    at->after_crash = false;
+    at->after_crash =
+        at->after_crash && vnodes_.ring().stores(protocol::stored_formats[protocol::stored_format::summaries]);
+    at->self_contained.reset();
     vnodes_.complete(*at, task.epoch);
   }
   commit_.write_now(answer);

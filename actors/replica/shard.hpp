@@ -141,6 +141,11 @@ public:
   }
   /// Also true for a request to an earlier term of the primary. Another primary may have answered a later copy of it.
   bool stale(uint64_t epoch, const replica_op& op) const;
+  bool has_sessions(bucket_id id) const;
+  /// True if a node at `epoch` must not get the bucket's values: they omit dependencies that a vacated member lacks.
+  bool predates_vacating(uint64_t epoch, bucket_id id) const {
+    return epoch < vnodes_.ring().last_vacating && has_sessions(id);
+  }
   std::map<std::string, uint64_t> counters() const;
   /// The sizes of the partitions that keep counts.
   protocol::size_report sizes() const;

@@ -26,7 +26,7 @@ void shard_context::read(size_t source, replica_op& op, held_vnode& at, const an
   if (op.has_context && !(seen = protocol::dot_clock::decode(op.context)))
     return refuse(source, op, errc::invalid_context, "the context does not decode", answer);
   parts_.reads.add({source, op.request, &at, std::move(op.key), op.what, std::move(seen), std::move(op.past),
-                    op.by_clock, std::move(op.data)});
+                    op.by_clock, std::move(op.data), op.sole_source, op.time});
 }
 
 bool shard_context::take_fresh_read() const { return parts_.reads.take_fresh_read(); }

@@ -26,11 +26,13 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
     if (!at.trim_later.empty() && vnodes_.reports() >= at.copied_until)
       tombstones_.trim(at, std::exchange(at.trim_later, {}));
   }
+  auto has_doubts = vnodes_.resolve_doubts();
   clock_.reserve_latest();
   commit_.write_now(answer);
   waiting_report r;
   r.what.shard = vnodes_.index();
   r.what.latest = clock_.latest();
+  r.what.has_doubts = has_doubts;
   r.what.gone = vnodes_.take_gone();
   auto now_ms = env_->wall_ms();
   auto overdue = [&](const held_vnode& at) {
@@ -55,7 +57,7 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
     at->changed = false;
     r.what.changed.push_back(
         {{at->id, at->role, at->state, at->node.clock(), false, at->copying},
-         {at->has_due_entries || at->pasts_due != 0, overdue(*at), log_is_full(*at), at->after_crash, at->bytes,
+         {at->has_due_entries || at->pasts_due != 0, overdue(*at), log_is_full(*at), at->recovers(), at->bytes,
           at->keys != nullptr ? at->keys->count() : 0, at->since_ms, at->epoch}});
   }
   r.written = commit_.store().written();

@@ -60,11 +60,13 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
     }
     take_up_copy(at, record);
     // A backup lacks what was acknowledged since, and may hold what has been removed for good.
-    if (env_->restored && record.self != self_ && at.whole() && !planted(bug::backup_trusted))
+    if (env_->restored && record.self != self_ && at.whole() && !planted(bug::backup_trusted)) {
       at.state = vnode_state::unsure;
-    else if (record.self != self_ && at.state == vnode_state::complete && may_lack_what_all_have(at.id)) {
+      at.after_crash = false;
+    } else if (record.self != self_ && at.state == vnode_state::complete && may_lack_what_all_have(at.id)) {
       at.state = vnode_state::catching_up;
       at.after_crash = true;
+      at.self_contained = at.node.clock();
     }
     if (record.copying != at.copying || at.state != record.state)
       save_record(at);
@@ -173,7 +175,7 @@ void vnode_table::become_owner(held_vnode& at) {
     return;
   at.role = vnode_role::owner;
   at.state = *state;
-  at.former = false;
+  at.former = at.after_crash = false;
   at.keys.reset();
   at.changed = true;
   save_record(at);
@@ -188,6 +190,7 @@ void vnode_table::become_former(held_vnode& at) {
   at.role = vnode_role::temporary;
   at.state = vnode_state::complete;
   at.former = true;
+  at.after_crash = false;
   at.since_ms = env_->wall_ms();
   at.bytes = 0;
   at.keys = std::make_unique<protocol::distinct_counter>();

@@ -81,6 +81,20 @@ void vnode_table::complete(held_vnode& at, uint64_t epoch) {
   save_record(at);
 }
 
+bool vnode_table::resolve_doubts() {
+  auto reports = env_->shared->settled.reports();
+  auto has_doubts = false;
+  for (auto& [id, at] : vnodes_) {
+    if (at.after_crash && at.state == vnode_state::complete &&
+        reports->level({*ring_, env_->self, id, at.node.clock()}) != 0) {
+      at.after_crash = false;
+      save_record(at);
+    }
+    has_doubts = has_doubts || at.after_crash;
+  }
+  return has_doubts;
+}
+
 void vnode_table::drop(held_vnode& at, bool early) {
   auto id = at.id;
   at.role = vnode_role::none;

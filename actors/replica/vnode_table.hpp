@@ -59,6 +59,8 @@ public:
   void note_dots(held_vnode& at, uint64_t count);
   /// Marks an owner's vnode complete as of this epoch.
   void complete(held_vnode& at, uint64_t epoch);
+  /// Clears `after_crash` of the vnodes that have met all other owners. @returns true if a vnode keeps it.
+  bool resolve_doubts();
   /// Deletes a temporary vnode. @param early its owners do not have all of it yet.
   void drop(held_vnode& at, bool early);
   /// The vnodes that were dropped since the last call.

@@ -89,6 +89,11 @@ void offer_formats(ring_manager_state& st) {
   const auto& buckets = st.ring().buckets;
   if (std::any_of(buckets.begin(), buckets.end(), [](const protocol::bucket& b) { return b.is_convergent(); }))
     st.env->shared.write().formats.at(protocol::stored_format::periods).wanted = true;
+  // Other clusters ask at the first need. A cut between sites may leave no majority for that.
+  const auto& members = st.ring().members;
+  if (std::any_of(buckets.begin(), buckets.end(), [](const protocol::bucket& b) { return b.has_sessions(); }) &&
+      std::any_of(members.begin(), members.end(), [&members](const auto& m) { return m.zone != members[0].zone; }))
+    st.env->shared.write().formats.at(protocol::stored_format::summaries).wanted = true;
   for (const auto& format : protocol::stored_formats) {
     auto& gate = st.env->shared.write().formats.at(format.id);
     auto state = state_of_format(st, format);

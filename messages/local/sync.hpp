@@ -47,7 +47,8 @@ struct shard_report {
   size_t shard = 0;
   std::vector<std::pair<protocol::vnode_note, protocol::vnode_facts>> changed;
   std::vector<vnode_id> gone;
-  timestamp latest = 0; ///< What the shard gives from now on is later.
+  timestamp latest = 0;    ///< What the shard gives from now on is later.
+  bool has_doubts = false; ///< A vnode has held_vnode::after_crash.
 };
 
 /// Handoff -> replica, after a plan.

@@ -92,7 +92,46 @@ void past::add_with_check(vnode_id where, std::string_view key, const dot& id, t
     parts_[where].add({static_cast<uint32_t>(key_digest(key) >> 32) % bound, id, time});
 }
 
+void past::add(write_summary summary) {
+  auto at = std::partition_point(summaries_.begin(), summaries_.end(), [&summary](const write_summary& x) {
+    return std::tie(x.bucket, x.present) < std::tie(summary.bucket, summary.present);
+  });
+  if (at != summaries_.end() && at->bucket == summary.bucket && at->present == summary.present)
+    at->time = std::max(at->time, summary.time);
+  else
+    summaries_.insert(at, std::move(summary));
+}
+
+void past::summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes) {
+  for (auto p = parts_.begin(); p != parts_.end();) {
+    auto& x = p->second;
+    if (auto known = writes.find(p->first); known != writes.end()) {
+      std::pair before{x.writes.size(), x.rest.size()};
+      x.forget(0, &known->second);
+      if (std::pair{x.writes.size(), x.rest.size()} != before)
+        add({p->first.bucket, present, time});
+    }
+    p = x.empty() ? parts_.erase(p) : std::next(p);
+  }
+}
+
+void past::take_marks(const session_marks& other) {
+  marks_.vacating = std::max(marks_.vacating, other.vacating);
+  if (other.sole_source != 0)
+    marks_.sole_source = other.sole_source;
+}
+
+past past::common_to(bucket_id bucket) const {
+  past result{marks_};
+  std::copy_if(summaries_.begin(), summaries_.end(), std::back_inserter(result.summaries_),
+               [bucket](const write_summary& x) { return x.bucket == bucket; });
+  return result;
+}
+
 void past::join(const past& other) {
+  take_marks(other.marks_);
+  for (const auto& x : other.summaries_)
+    add(x);
   for (const auto& [where, theirs] : other.parts_) {
     auto& mine = parts_[where];
     if (!theirs.rest.empty())
@@ -120,7 +159,7 @@ dot_clock past::exactly_of_key(vnode_id where, std::string_view key) const {
 }
 
 past past::excerpt(vnode_id where, std::string_view key) const {
-  past result;
+  auto result = common_to(where.bucket);
   auto found = parts_.find(where);
   if (found == parts_.end())
     return result;
@@ -131,7 +170,7 @@ past past::excerpt(vnode_id where, std::string_view key) const {
 }
 
 past past::excerpt(vnode_id where) const {
-  past result;
+  auto result = common_to(where.bucket);
   if (auto found = parts_.find(where); found != parts_.end())
     result.parts_.insert(*found);
   return result;
@@ -181,11 +220,15 @@ void past::drop_overwritten() {
     x.drop_overwritten();
 }
 
+void past::drop_checks() {
+  for (auto& [where, x] : parts_)
+    x.drop_checks();
+}
+
 void past::shrink(size_t bytes_max) {
   if (encode().size() <= bytes_max)
     return;
-  for (auto& [where, x] : parts_)
-    x.drop_checks();
+  drop_checks();
   constexpr tunable<size_t> few{16, 1, 3};
   for (auto kept_max : {few(), size_t{0}}) { // First where it saves most.
     if (encode().size() <= bytes_max)
@@ -210,6 +253,8 @@ size_t past::writes() const {
 
 timestamp past::newest() const {
   timestamp result = 0;
+  for (const auto& x : summaries_)
+    result = std::max(result, x.time);
   for (const auto& [where, x] : parts_) {
     result = std::max(result, x.newest);
     for (const auto& w : x.writes)
@@ -223,9 +268,8 @@ std::string join_pasts(std::string_view a, std::string_view b) {
     return std::string{a.empty() ? b : a};
   auto both = past::decode(a).value_or(past{});
   both.absorb(b);
-  constexpr tunable<size_t> bytes_max{size_t{8} << 10, 100, 800};
-  if (a.size() + b.size() > bytes_max())
-    both.shrink(bytes_max());
+  if (a.size() + b.size() > past::joined_bytes_max())
+    both.shrink(past::joined_bytes_max());
   return both.encode();
 }
 

@@ -1,12 +1,15 @@
 // The bytes of a past. Persisted, on the wire and in tokens. All numbers but the u64 are varints.
 //
 //   past       u64 newest time | count, u64 replica ids in order | count, partitions in order
+//              | unless all are 0: vacating, sole source | count, summaries in order
+//   summary    bucket | size, bitmap of the present members | age
 //   partition  (bucket << 16 | partition), less that of the one before | count, writes in order | count, ranges in
 //   order
 //              | if there are ranges: age of the newest of them
 //   write      mark of the key | number of the replica id | counter | age
 //   range      2 * number of the replica id, + 1 if it begins at 1 | if not: first counter | last - first
 //
+// Releases before message version 31 refuse a past that goes on after its partitions.
 // A write with a check (past::add_with_check) is two writes with one dot.
 // An age is the newest time less the time itself. So a partition of which only a clock is kept takes some ten bytes.
 #include "protocol/canonical.hpp"
@@ -46,10 +49,34 @@ public:
       vnode_id where{static_cast<bucket_id>(at >> 16), static_cast<partition_id>(at)};
       into_ != nullptr ? add_part(where) : read_part(nullptr);
     }
+    if (in_.ok() && in_.left() > 0)
+      read_marks_and_summaries();
     return in_.finished() && has_newest_;
   }
+  bool has_summaries() const { return has_summaries_; }
 
 private:
+  void read_marks_and_summaries() {
+    session_marks marks{number(), number()};
+    auto count = number();
+    require((count > 0 || !marks.empty()) && marks.sole_source != session_marks::any_source);
+    has_newest_ = has_newest_ || newest_ == 0;
+    has_summaries_ = count > 0;
+    if (into_ != nullptr)
+      into_->take_marks(marks);
+    std::pair<uint64_t, std::string_view> before;
+    for (uint64_t i = 0; i < count && in_.ok(); ++i) {
+      auto bucket = number();
+      std::string_view present = in_.raw(number());
+      auto applied = time();
+      require(bucket <= UINT16_MAX && !present.empty() && present.back() != '\0' &&
+              before < std::pair{bucket, present});
+      before = {bucket, present};
+      if (into_ != nullptr && in_.ok())
+        into_->add({static_cast<bucket_id>(bucket), node_set{present}, applied});
+    }
+  }
+
   void add_part(vnode_id where) {
     auto& x = into_->parts_.try_emplace(into_->parts_.end(), where)->second;
     auto size = [&] {
@@ -114,13 +141,13 @@ private:
   past* into_;
   std::vector<vnode_id>* changed_;
   timestamp newest_ = 0;
-  bool has_newest_ = false;
+  bool has_newest_ = false, has_summaries_ = false;
   std::string_view ids_;
 };
 
 std::string past::encode() const {
   std::string bytes;
-  if (parts_.empty())
+  if (empty())
     return bytes;
   std::vector<replica_id> ids;
   auto place_of = [&ids](replica_id id) { return std::lower_bound(ids.begin(), ids.end(), id); };
@@ -163,6 +190,15 @@ std::string past::encode() const {
     if (!x.rest.empty())
       out.varint(time - x.newest);
   }
+  if (summaries_.empty() && marks_.empty())
+    return bytes;
+  for (auto field : {marks_.vacating, marks_.sole_source, uint64_t{summaries_.size()}})
+    out.varint(field);
+  for (const auto& x : summaries_) {
+    out.varint(x.bucket);
+    out.bytes(x.present.bytes());
+    out.varint(time - x.time);
+  }
   return bytes;
 }
 
@@ -177,6 +213,11 @@ void past::absorb(std::string_view bytes, std::vector<vnode_id>* changed) {
 }
 
 bool past::is_valid(std::string_view bytes) { return bytes.empty() || reader{bytes, nullptr}.read(); }
+
+bool past::has_summaries(std::string_view bytes) {
+  reader in{bytes, nullptr};
+  return in.read() && in.has_summaries();
+}
 
 timestamp newest_of_past(std::string_view bytes) { return byte_reader{bytes}.u64(); }
 

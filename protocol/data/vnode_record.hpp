@@ -55,7 +55,7 @@ struct vnode_record {
   std::string copied;
   /// How often something of it has changed that its log does not tell of: it took the place of another, was repaired.
   uint64_t remade = 0;
-  /// Catching up after a crash of the machine, not with a copy (sync_planner.hpp, vnode_facts).
+  /// Catching up after a crash of the machine, not with a copy. If complete: it has not met all other owners since.
   bool after_crash = false;
 
   /// Where the data of vnode `id` is.

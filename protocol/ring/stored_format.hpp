@@ -11,7 +11,7 @@ namespace crema::protocol {
 
 /// Indexes of stored_formats.
 namespace stored_format {
-enum id : uint8_t { collections, flushes, field_deadlines, transactions, ring_patches, periods };
+enum id : uint8_t { collections, flushes, field_deadlines, transactions, ring_patches, periods, summaries };
 } // namespace stored_format
 
 struct format_row {
@@ -23,7 +23,7 @@ struct format_row {
   bool has_fallback; ///< Requests can do without the format, so they do not wait for absent members.
 };
 
-inline constexpr std::array<format_row, 6> stored_formats{{
+inline constexpr std::array<format_row, 7> stored_formats{{
     {stored_format::collections, first_with_collections, "collections", "upgraded-members", "collections", false},
     {stored_format::flushes, first_with_counts, "flushes", "members-with-flushes", "flushes in one step", true},
     {stored_format::field_deadlines, first_with_field_deadlines, "field-deadlines", "members-with-field-deadlines",
@@ -34,6 +34,8 @@ inline constexpr std::array<format_row, 6> stored_formats{{
      true},
     {stored_format::periods, first_with_periods, "expiry-periods", "members-with-expiry-periods",
      "expiry periods and large keys in crdt buckets", true},
+    {stored_format::summaries, first_with_sites, "causal-summaries", "members-with-causal-summaries",
+     "summaries of causal dependencies", true},
 }};
 
 template <class T>

@@ -21,13 +21,19 @@ constexpr std::chrono::milliseconds heard_lately{5};
 
 causal_operation::causal_operation(operation_context& context, request_state t, eventual_requests::counts& counts,
                                    causal_requests::session_counts& sessions)
-    : eventual_operation(context, std::move(t), counts), sessions_(sessions), past_(std::move(request.seen.past)),
-      latest_(request.seen.latest) {
+    : eventual_operation(context, std::move(t), counts), sessions_(sessions),
+      latest_(request.what == client_request::kind::get ? 0 : request.seen.latest) {
+  past_.absorb(request.seen.past);
   if (!writing())
     wanted_.absorb(request.seen.of_key);
+  marks_ = request.what == client_request::kind::get ? wanted_.marks() : past_.marks();
+  wanted_.marks() = past_.marks() = {};
+  if (request.seen.latest == 0)
+    marks_.sole_source = protocol::session_marks::any_source;
   if (request.what == client_request::kind::get)
     mark_.settled = context_.env->shared->settled.get().until;
-  if (writing() && dot_source_may_be_silent())
+  reads_blind_ = writing() && dot_source_may_be_silent();
+  if (reads_blind_)
     look_for_dot_source();
 }
 
@@ -42,7 +48,20 @@ bool causal_operation::dot_source_may_be_silent() const {
   return !heard || context_.now - *heard > heard_lately;
 }
 
+bool causal_operation::has_absent_owner() const {
+  return std::any_of(nodes_.begin(), nodes_.end(), [this](node_id x) { return !context_.peers[x].usable; });
+}
+
+bool causal_operation::is_outdated(const protocol::ring& ring) const {
+  return awaits_ring_ || ring.last_vacating > epoch_ || eventual_operation::is_outdated(ring);
+}
+
 void causal_operation::start() {
+  awaits_ring_ = context_.peers.ring().epoch < marks_.vacating;
+  if (awaits_ring_) {
+    set_nodes({});
+    return context_.port.want_ring();
+  }
   if (request.seen.pause_ms > 0) {
     replica_op op;
     op.what = replica_op::kind::pause;
@@ -57,19 +76,47 @@ void causal_operation::start() {
   eventual_operation::start();
 }
 
+std::string causal_operation::past_to_store() {
+  if (!bucket->is_convergent()) { // A convergent object keeps the dependencies of what was read.
+    past_.absorb(read_);
+    past_.join(shown_);
+  }
+  if (past_.writes() > settled_table::exact_writes_max()) {
+    auto& shared = context_.env->shared.write();
+    shared.settled.condense(past_, context_.peers.ring());
+    if (auto& format = shared.formats.at(protocol::stored_format::summaries);
+        !format.is_enabled() && has_absent_owner())
+      format.wanted = true;
+  }
+  if (!read_.empty())
+    past_.shrink(protocol::past::joined_bytes_max());
+  return past_.encode();
+}
+
 void causal_operation::prepare(replica_op& op) {
+  // With all owners up, a replica that recovers from a crash is about to be complete, and others have newer values.
+  if (op.what != replica_op::kind::apply && has_absent_owner()) {
+    op.sole_source = reads_blind_ && !op.gives() ? protocol::session_marks::any_source : marks_.sole_source;
+    if (!op.gives())
+      op.time = std::max(latest_, request.seen.latest);
+  }
   if (op.what == replica_op::kind::put) {
-    op.time = planted(bug::time_of_session_ignored) ? op.time : std::max(op.time, latest_);
+    op.past = planted(bug::past_not_stored) ? std::string{} : past_to_store();
+    op.time = planted(bug::time_of_session_ignored) ? op.time
+                                                    : std::max({op.time, latest_, protocol::newest_of_past(op.past)});
     op.link = std::exchange(link.name, 0); // Pipelined writes depend on the first attempt only.
     op.after = link.after;
-    op.past = planted(bug::past_not_stored) ? std::string{}
-              : bucket->is_convergent()     ? past_ // The object keeps the dependencies of what was read.
-                                            : protocol::join_pasts(past_, protocol::join_pasts(read_, shown_.encode()));
   } else if (op.what != replica_op::kind::apply) {
     op.has_context = true;
     op.context = wanted_.of_partition(vnode()).encode();
     op.past = wanted_.encode();
   }
+}
+
+void causal_operation::note_source(const replica_answer& answer) {
+  auto source = answer.sole_source.value_or(0);
+  marks_.sole_source =
+      marks_.sole_source == source || marks_.sole_source == protocol::session_marks::any_source ? source : 0;
 }
 
 // -- Reading --------------------------------------------------------------------------------------------------------
@@ -79,9 +126,13 @@ void causal_operation::on_read_answer(node_id from, replica_answer& answer) {
   if (refused && answer.status == errc::behind) {
     ++sessions_.behind;
     behind_.insert(from);
-  } else if (!refused) {
+  } else if (refused) {
+    met_incomplete_ = met_incomplete_ || answer.status == errc::incomplete;
+  } else {
+    note_source(answer);
     fresh_ = fresh_ || answer.fresh;
-    mark_.moment = has_it_ ? operation_context::new_moment() : context_.moment; // Several answers share it with nobody.
+    // Several answers share no moment, and a replica that recovers may lack what its other answers depend on.
+    mark_.moment = has_it_ || answer.sole_source ? operation_context::new_moment() : context_.moment;
     has_it_ = from;
     behind_.erase(from);
   }
@@ -102,14 +153,20 @@ void causal_operation::on_object(const std::string& object) {
       shown_.add(vnode(), request.key, id, time);
   if (more.empty())
     return;
-  mark_.written = std::max(mark_.written, protocol::newest_of_past(more));
+  if (protocol::past::has_summaries(more)) // It names no keys, so the session has to check its other reads again.
+    mark_.moment = operation_context::new_moment();
+  if (!bucket->is_convergent()) // Each owner of a convergent key makes its own summaries.
+    mark_.written = std::max(mark_.written, protocol::newest_of_past(more));
   latest_ = std::max(latest_, mark_.written);
   read_ = protocol::join_pasts(read_, more);
 }
 
 /// Nobody who could be asked has all that the session has seen: somebody may learn it, or come back.
 void causal_operation::reply_failed(errc why, const protocol::shortfall& missing) {
-  if (writing() || behind_.empty())
+  auto overwrites =
+      bucket->conflict == conflict_rule::lww && request.read_first && request.what != client_request::kind::amend;
+  auto tries_blind = overwrites && met_incomplete_ && !std::exchange(reads_blind_, true);
+  if (writing() || (behind_.empty() && !tries_blind))
     return eventual_operation::reply_failed(why, missing);
   if (request.what != client_request::kind::get && !bucket->is_convergent())
     write_unseen();
@@ -122,7 +179,8 @@ void causal_operation::reply_failed(errc why, const protocol::shortfall& missing
 /// does not know any more which of its writes are of this key, siblings of others might be among them: then it waits.
 void causal_operation::write_unseen() {
   auto seen = wanted_.exactly_of_key(vnode(), request.key);
-  if (bucket->conflict == conflict_rule::siblings && !seen.covers(wanted_.of_partition(vnode())))
+  if (bucket->conflict == conflict_rule::siblings &&
+      !(seen.covers(wanted_.of_partition(vnode())) && wanted_.summaries().empty()))
     return;
   also_replace(seen);
   wanted_ = {};
@@ -145,6 +203,12 @@ void causal_operation::on_reminder() {
 void causal_operation::on_deadline() {
   if (answered)
     return;
+  if (awaits_ring_) {
+    ++sessions_.unseen;
+    return context_.refuse(
+        *this, errc::unseen,
+        fmt::format("this session has seen epoch {}, which {} does not know yet", marks_.vacating, context_.env->name));
+  }
   if (written_)
     return finish_write();
   if (!writing() && (pause_ > 0 || !behind_.empty())) // Those who were behind may be gone by now.
@@ -156,6 +220,9 @@ void causal_operation::on_deadline() {
 
 /// What was acknowledged by the owners of before has been answered, and says nothing of those of now.
 void causal_operation::on_ring() {
+  if (awaits_ring_)
+    return start();
+  spans_rings_ = writing();
   if (written_)
     return finish_write();
   pause_ = 0;
@@ -180,9 +247,11 @@ void causal_operation::reply_unseen() {
       others.push_back(node);
   if (auto missing = missing_nodes(std::move(others)); !missing.empty())
     who.push_back(std::move(missing));
+  auto seen = wanted_.of_partition(vnode());
   context_.refuse(*this, errc::unseen,
                   fmt::format("waited {} ms for what this session has seen of the key ({}){}{}",
-                              context_.env->config.read_timeout.count(), in_words(wanted_.of_partition(vnode())),
+                              context_.env->config.read_timeout.count(),
+                              seen.empty() ? "writes that absent members lack" : in_words(seen),
                               who.empty() ? "" : ": ", fmt::join(who, ", ")));
 }
 
@@ -200,12 +269,22 @@ void causal_operation::on_answer(node_id from, replica_answer answer) {
     if (answer.what != replica_answer::kind::given)
       return context_.withdraw(*this);
     link.after = 0;
-    past_ = protocol::past_of(answer.data); // For a second round.
+    past_.absorb(protocol::past_of(answer.data)); // For a second round.
   }
   eventual_operation::on_answer(from, std::move(answer));
 }
 
 void causal_operation::on_write_answer(node_id from, replica_answer& answer) {
+  auto is_given = answer.what == replica_answer::kind::given;
+  if (is_given) {
+    acked_ = 0;
+    clock_lead_ = 0;
+    note_source(answer);
+  }
+  if (((is_given && answer.durable) || answer.what == replica_answer::kind::written) && may_ask(from)) {
+    acked_ |= 1U << index_of(from);
+    clock_lead_ = std::max(clock_lead_, answer.clock_lead);
+  }
   eventual_operation::on_write_answer(from, answer);
   look_who_has_it();
 }
@@ -222,6 +301,21 @@ bool causal_operation::is_everywhere() const {
   return all_have_it() && !is_outdated(context_.peers.ring());
 }
 
+void causal_operation::note_present() {
+  auto acked = std::exchange(acked_, 0);
+  if (acked == 0 || spans_rings_ || is_outdated(context_.peers.ring()))
+    return;
+  protocol::node_set lacking;
+  for (size_t i = 0; i < nodes_.size(); ++i)
+    if ((acked >> i & 1) == 0)
+      lacking.add(nodes_[i]);
+  protocol::dot_clock write;
+  write.add(given());
+  auto time = given_time() + clock_lead_ + 1;
+  if (!lacking.empty() && context_.env->shared.write().settled.note_present(vnode(), write, lacking, time))
+    context_.port.note_present(vnode(), given(), lacking, time);
+}
+
 void causal_operation::look_who_has_it() {
   if (!writing())
     return;
@@ -229,6 +323,8 @@ void causal_operation::look_who_has_it() {
     context_.env->shared.write().settled.note_everywhere(vnode(), given());
     context_.port.note_everywhere(vnode(), given());
   }
+  if (!mentioned_ && !others_may_answer())
+    note_present();
   auto holds_up_chain = link.chain != nullptr && link.chain->next() != nullptr;
   if (written_ && (!others_may_answer() || holds_up_chain))
     finish_write();
@@ -265,7 +361,15 @@ void causal_operation::finish_write() {
 void causal_operation::reply_to_session(client_reply r) {
   r.latest = latest();
   r.past = std::move(read_);
+  if (r.latest != 0)
+    shown_.marks().vacating = context_.peers.ring().last_vacating;
+  if (marks_.sole_source != 0 && marks_.sole_source != protocol::session_marks::any_source &&
+      context_.env->shared->formats.at(protocol::stored_format::summaries).state().behind.empty()) {
+    shown_.marks().sole_source = marks_.sole_source;
+    r.past = protocol::join_pasts(r.past, protocol::past{shown_.marks()}.encode());
+  }
   r.shown = shown_.encode();
+  shown_.marks() = {};
   context_.reply(*this, std::move(r));
 }
 

@@ -6,6 +6,8 @@
 //   write  takes along what the session has seen. It is answered when all owners have it, or those in reach have had a
 //          few milliseconds: in the first case nobody need remember it. An owner that has not been heard of late is
 //          asked to name it only after it has answered a read.
+//
+// Both first wait for the ring of the last vacating that the session has seen.
 #pragma once
 
 #include "actors/modes/causal/causal_requests.hpp"
@@ -30,6 +32,7 @@ public:
   void on_ring() override;
   void on_reminder() override;
   void on_deadline() override;
+  bool is_outdated(const protocol::ring& ring) const override;
   timestamp latest() const override { return std::max(latest_, given_time()); }
   void explain(explanation::fields& summary) const override;
 
@@ -44,6 +47,10 @@ private:
 
   vnode_id vnode() const { return {bucket->id, partition}; }
   bool dot_source_may_be_silent() const;
+  bool has_absent_owner() const;
+  std::string past_to_store();
+  void note_source(const replica_answer& answer);
+  void note_present();
   void reply_to_session(client_reply r);
   void write_unseen();
   void reply_unseen();
@@ -54,11 +61,15 @@ private:
 
   causal_requests::session_counts& sessions_;
   protocol::past wanted_; // What the session has seen of the key.
-  std::string past_;      // What the session had seen. A write takes this along, and the next two.
+  protocol::past past_;   // What the session had seen. A write takes this along, and the next two.
   std::string read_;      // client_reply::past
   protocol::past shown_;  // client_reply::shown
   timestamp latest_ = 0;
   protocol::read_mark mark_;
+  protocol::session_marks marks_; // Of the session, with the answers so far.
+  bool awaits_ring_ = false;
+  bool met_incomplete_ = false; // Such an owner may be recovering from a crash.
+  bool reads_blind_ = false;    // The write needs nothing that the session has seen from its read.
 
   bool fresh_ = false;         // Some owner may lack what was read.
   std::set<node_id> behind_;   // They lack what the session has seen.
@@ -70,6 +81,9 @@ private:
   std::optional<client_reply> written_; // Waits until others have it, too.
   size_t lingered_ = 0;                 // For so many reminders.
   bool mentioned_ = false;              // That all have it.
+  uint32_t acked_ = 0;                  // Bit i: nodes_[i] has the write.
+  timestamp clock_lead_ = 0;            // The largest of their answers.
+  bool spans_rings_ = false;            // The acknowledgements may come from different sets of owners.
 };
 
 } // namespace crema

@@ -26,7 +26,7 @@ result<std::string> convergent_writes::stored_object(const held_vnode& at, const
   const auto& settled = context_.env().shared->settled;
   causes.forget(settled.get().until);
   auto seen = protocol::past::decode(causes.past).value_or(protocol::past{});
-  settled.settle(seen);
+  settled.condense(seen, context_.ring());
   causes.past = seen.encode();
   auto pruned = convergent::with_past(object, causes.encode());
   if (!pruned)

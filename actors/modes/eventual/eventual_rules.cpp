@@ -1,5 +1,6 @@
 #include "actors/modes/eventual/eventual_rules.hpp"
 
+#include "actors/replica/session_checks.hpp"
 #include "base/large_buffer.hpp"
 #include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
@@ -20,8 +21,8 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   if (op.gives() && !context_.keeps_time())
     return context_.refuse(source, op, errc::incomplete,
                            fmt::format("{} has just started and has not heard from its peers yet", name), answer);
-  // Until it is open it takes deltas, but cannot tell what is newest.
-  if (at.state != protocol::vnode_state::complete && op.what != replica_op::kind::apply)
+  // Until it is open it takes deltas, but cannot tell what is newest. After a crash, each read is checked.
+  if (at.state != protocol::vnode_state::complete && !at.recovers() && op.what != replica_op::kind::apply)
     return context_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
   if (lacks_room_for(op, at))
     return context_.refuse(source, op, errc::no_space, fmt::format("the disk of {} is full", name), answer);
@@ -202,6 +203,10 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   a.dot_counter = given.id.counter;
   a.time = time;
   a.data = std::move(given.delta);
+  if (at.recovers() && at.self_contained && is_untouched_by_crash(at, context_.self(), op.sole_source)) {
+    at.self_contained->add(given.id);
+    a.sole_source = context_.self();
+  }
   // The ring may have been replaced while a convergent write was paused.
   answer_when_durable(source, std::move(a), *context_.ring().find_bucket(op.bucket));
 }
@@ -251,7 +256,9 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
     a.time = time_unknown;
   if (may_lose)
     comparisons_.push_back({context_.writes().size(), at.node.id(), std::move(op.key), id});
-  answer_when_durable(source, std::move(a), *context_.ring().find_bucket(op.bucket));
+  const auto& bucket = *context_.ring().find_bucket(op.bucket);
+  a.clock_lead = bucket.has_sessions() ? clock.latest() - op.time : 0;
+  answer_when_durable(source, std::move(a), bucket);
 }
 
 void eventual_rules::answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket) {

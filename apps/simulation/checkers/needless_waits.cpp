@@ -19,7 +19,8 @@ bool has_replaced(const std::string& object, const dot& id, const named_write& w
 able_owners able_to_serve(const world& w, vnode_id vnode, const client_request& read) {
   auto excerpt = protocol::past::decode(read.seen.of_key).value_or(protocol::past{});
   auto seen = excerpt.exactly_of_key(vnode, read.key);
-  if (seen.empty() || find_bucket(w.cluster(), read.bucket)->is_convergent() || !excerpt.of_key(vnode, "").empty())
+  if (seen.empty() || !excerpt.summaries().empty() || find_bucket(w.cluster(), read.bucket)->is_convergent() ||
+      !excerpt.of_key(vnode, "").empty())
     return {};
   able_owners able{{}, w.starts_and_deaths()};
   for (auto node : w.owners(read.bucket, read.key)) {

@@ -134,10 +134,9 @@ void client_connection::take_session(client_request& r) {
   }
   auto& seen = session_.seen();
   w_.settle(node_, seen);
-  if (!reads) {
-    r.seen.latest = session_.latest();
+  r.seen.latest = session_.latest();
+  if (!reads)
     r.seen.past = session_.encoded_past();
-  }
   r.seen.of_key = seen.excerpt(vnode_of(r), r.key).encode();
 }
 

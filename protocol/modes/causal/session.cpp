@@ -27,9 +27,18 @@ uint64_t mark_of(const issuer& x) {
 } // namespace
 
 void session::take(timestamp time, std::string_view encoded_past, std::vector<vnode_id>* changed) {
+  auto source = std::exchange(seen_.marks().sole_source, 0);
+  add(encoded_past, changed);
+  if (time == 0)
+    seen_.marks().sole_source = source;
+  else if (latest_ != 0 && seen_.marks().sole_source != source)
+    seen_.marks().sole_source = 0;
+  latest_ = std::max(latest_, time);
+}
+
+void session::add(std::string_view encoded_past, std::vector<vnode_id>* changed) {
   constexpr tunable<size_t> pasts_between_compactions{16, 0,
                                                       2}; // Compacting after each reply would cost more than the read.
-  latest_ = std::max(latest_, time);
   if (encoded_past.empty())
     return;
   if (planted(bug::session_forgets))
@@ -57,6 +66,8 @@ std::string session::token(const issuer& by) {
   byte_writer out(bytes);
   out.u64(mark_of(by));
   out.u64(latest_);
+  if (planted(bug::token_without_vacating))
+    seen_.marks().vacating = 0;
   out.raw(encoded_past());
   return seal(prefix, std::move(bytes));
 }

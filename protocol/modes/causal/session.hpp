@@ -24,7 +24,8 @@ public:
   static constexpr tunable<size_t> bytes_max{3000, 40,
                                              400}; ///< A token of 4 KiB; then it is told less exactly (past::shrink).
 
-  /// What a reply says: the newest time that was seen, and the writes that others may lack.
+  /// What a reply says: the newest time that was seen, and the writes that others may lack. The session keeps a sole
+  /// source only as long as every past with a time names it.
   /// @param changed if not null, receives the partitions that gained a write.
   void take(timestamp time, std::string_view encoded_past, std::vector<vnode_id>* changed = nullptr);
   /// The past that a write takes along, shrunk to `bytes_max`.
@@ -40,6 +41,7 @@ public:
   static std::optional<session> resume(const issuer& by, std::string_view token, std::string& why);
 
 private:
+  void add(std::string_view encoded_past, std::vector<vnode_id>* changed);
   void compact();
 
   past seen_;

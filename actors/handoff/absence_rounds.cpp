@@ -1,0 +1,49 @@
+#include "actors/handoff/absence_rounds.hpp"
+
+#include "protocol/topology/vacating.hpp"
+
+#include <algorithm>
+
+namespace crema {
+
+bool absence_rounds::has_causal_bucket() const {
+  const auto& all = ctx_.ring->buckets;
+  return std::any_of(all.begin(), all.end(), [](const protocol::bucket& b) { return b.has_sessions(); });
+}
+
+void absence_rounds::on_liveness(node_id peer, bool is_up) {
+  survey_.on_liveness(peer, is_up);
+  publish();
+}
+
+void absence_rounds::on_state(const sync_state& x) {
+  auto note = protocol::absence_note::decode(x.absences);
+  if (!note)
+    return ctx_.env->log->error("{} sent a note on absent members that does not decode", ctx_.env->name_of(x.from));
+  auto& table = ctx_.env->shared.write().settled;
+  if (survey_.on_peer(*ctx_.ring, *ctx_.planner, {x.from, x.epoch, x.latest, x.answers != 0, !x.notes.empty()}, *note))
+    table.set_reports(survey_.reports());
+  if (note->epoch == ctx_.ring->epoch)
+    table.note_absence(*note);
+}
+
+void absence_rounds::end_round() {
+  if (!has_causal_bucket())
+    return;
+  auto found = survey_.survey(*ctx_.ring, *ctx_.planner);
+  publish();
+  ctx_.env->shared.write().settled.note_absence(found);
+}
+
+void absence_rounds::publish() {
+  const auto& ring = *ctx_.ring;
+  auto present = survey_.present(ring);
+  std::set<bucket_id> buckets;
+  if (std::any_of(ring.members.begin(), ring.members.end(),
+                  [&present](const auto& m) { return !present.contains(m.id); }))
+    buckets = protocol::buckets_to_summarize(ring, present,
+                                             protocol::vacate_after(ring, ctx_.env->config.vacate_after).count() > 0);
+  ctx_.env->shared.write().settled.set_present(ctx_.ring, present, std::move(buckets), survey_.common_level(ring));
+}
+
+} // namespace crema
