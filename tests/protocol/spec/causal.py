@@ -15,6 +15,15 @@ C6  A write of a pipeline is sent when all earlier ones have their replies, or a
     node. The node refuses a rider unless the predecessor is the last pipelined write that it has named. A rider stores its predecessor's
     entry and dependencies. A refused rider is sent again later.
 
+The class Outages adds absent members, the crash of a machine and the vacating of a member.
+
+C7  A value may store a summary (present members, time) for dependencies that all present owners had before their clocks reached that time.
+    Those owners are its witnesses. Any other owner serves the reader only with all that a witness reported from that time on. A witness
+    that has crashed must first meet another witness.
+C8  After a crash, and until it has met another owner, a replica takes writes. It serves a session that has seen nothing but its
+    self-contained versions: those from its disk, and those written by such sessions. It also serves a version newer than the session.
+V5  A session carries the last vacating that it has seen, and a node with an older ring neither serves it nor gets newer values.
+
     causal.py            runs seeds, and then checks that leaving out any rule is caught
     causal.py SEED       replays one seed
 """
@@ -38,6 +47,15 @@ LEAVE_OUT = {
     "C6-direct": "a rider stores its predecessor's entry without that write's dependencies",
     "C6-refusal": "a node names a rider whatever became of its predecessor",
     "C6-any-node": "a write that goes to another node does not wait for the replies before it",
+}
+LEAVE_OUT_IN_OUTAGES = {
+    "C7": "every owner serves a reader with a summary",
+    "C7-time": "a summary has the time of its newest write, although a witness applied that write later",
+    "C7-doubt": "a witness stays one through a crash",
+    "C8": "a replica serves every session after a crash",
+    "C8-contained": "every version of that replica counts as self-contained",
+    "V5": "tokens lack the vacating",
+    "V5-values": "values reach a node ahead of the ring",
 }
 
 
@@ -227,8 +245,194 @@ class World:
         assert not any(self.prune(s.token) for s in self.sessions), "tokens keep entries that everybody knows"
 
 
-def run(seed, without=None):
-    world = World(seed, without)
+class Member:
+    def __init__(self):
+        self.log, self.synced = [], 0  # Versions as (timestamp, node, key), and how many are on disk.
+        self.time = self.epoch = 0
+        self.reports = {}  # The last (time, versions) of each peer, unless that peer had crashed.
+        self.contained = None  # Set while it recovers.
+        self.has_crashed = False
+
+    def apply(self, version):
+        self.time = max(self.time, version[0])
+        if version not in self.log:
+            self.log.append(version)
+
+
+class Client(Session):
+    def __init__(self):
+        super().__init__()
+        self.summaries, self.epoch, self.source = set(), 0, "any"
+
+
+class Outages:
+    """Each key is a partition. A run has either one crash, or the vacating of D in epoch 1."""
+    OWNERS = ({"p": "ABC", "q": "BCD", "r": "BCD"}, {"p": "ABC", "q": "BCA", "r": "BCA"})
+
+    def __init__(self, seed, without=None):
+        self.rng, self.without, self.crashes = random.Random(seed), without, seed % 2 == 0
+        self.nodes, self.clients = {n: Member() for n in "ABCD"}, [Client() for _ in range(3)]
+        self.absent, self.flight, self.has_failed = "", [], False
+        self.acks, self.stored = {}, {}  # Of each version: the clocks of its acknowledgements; its dependencies and true past.
+        self.reads = self.summarized = 0
+        if seed % 10 < 3:  # Random steps seldom get to these states.
+            (self.crash_witness, self.overtake_ring, self.apply_late)[seed % 10](*self.clients)
+
+    def crash_witness(self, author, reader, _):
+        self.absent = "B"
+        self.write(author, "D", "q")
+        self.write(author, "D", "r")
+        self.crash("C")
+        self.absent = ""
+        self.sync("B", "C")
+        self.read(reader, "D", "r")
+        self.read(reader, "C", "q")
+
+    def overtake_ring(self, author, reader, _):
+        self.vacate()
+        self.write(author, "B", "q")
+        self.write(author, "B", "r")
+        self.sync("B", "D", "r")
+        self.read(reader, "D", "r")
+        self.read(reader, "D", "q")
+
+    def apply_late(self, author, reader, other):
+        self.write(author, "B", "q", late="CD")
+        self.write(other, "C", "p")
+        self.write(other, "C", "p")
+        self.sync("C", "D")
+        self.absent = "D"
+        self.acknowledge(*self.flight.pop(0))
+        self.write(author, "B", "r")
+        self.read(reader, "B", "r")
+        self.read(reader, "D", "q")
+
+    def owners(self, at, key):
+        return self.OWNERS[self.nodes[at].epoch][key]
+
+    def passes(self, source, target):
+        is_early = self.nodes[source].epoch > self.nodes[target].epoch and self.without != "V5-values"
+        return self.absent not in (source, target) and not is_early
+
+    def delivers(self, source, target):
+        return self.passes(source, target) and self.nodes[source].epoch >= self.nodes[target].epoch
+
+    def acknowledge(self, name, version):
+        self.nodes[name].apply(version)
+        self.acks[version].setdefault(name, version[0] if self.without == "C7-time" else self.nodes[name].time)
+
+    def learn(self, client, at, version):
+        contained = self.nodes[at].contained
+        stays = contained is not None and (version in contained or self.without == "C8-contained") and client.source in ("any", at)
+        exact, summaries, past = self.stored[version]
+        client.source, client.highest = at if stays else None, max(client.highest, version[0])
+        client.token = {v for v in client.token | exact | {version} if not set(self.owners(at, v[2])) <= set(self.acks[v])}
+        client.summaries, client.past = client.summaries | summaries, client.past | past | {version}
+        client.epoch = 0 if self.without == "V5" else self.nodes[at].epoch
+
+    def write(self, client, at, key, late=""):
+        node, exact, summaries = self.nodes[at], set(client.token), set(client.summaries)
+        present = frozenset("ABCD") - {self.absent}
+        covered = {v for v in exact if at in present and present & set(self.owners(at, v[2])) <= set(self.acks[v])}
+        if covered and self.absent:
+            self.summarized += 1
+            exact -= covered
+            summaries.add((present, 1 + max(time for v in covered for time in self.acks[v].values())))
+        version = (1 + max(node.time, client.highest, *(time for _, time in summaries)), at, key)
+        self.acks[version], self.stored[version] = {}, (exact, summaries, client.past)
+        self.acknowledge(at, version)
+        if node.contained is not None and client.source in ("any", at):
+            node.contained.add(version)
+        for other in self.owners(at, key):
+            if other in late:
+                self.flight.append((other, version))
+            elif self.delivers(at, other):
+                self.acknowledge(other, version)
+        self.learn(client, at, version)
+
+    def vouches(self, at, key, present, time):
+        node = self.nodes[at]
+        if self.without == "C7" or at in present and (not node.has_crashed or self.without == "C7-doubt"):
+            return True
+        reports = [node.reports[n] for n in self.owners(at, key) if n in present and n in node.reports]
+        return any((at in present or told >= time) and key in had and had[key] <= set(node.log) for told, had in reports)
+
+    def read(self, client, at, key):
+        node = self.nodes[at]
+        has = max((v for v in node.log if v[2] == key), default=(0,))
+        if any(v[2] == key and v > has for v in client.token):
+            return
+        if not all(time <= has[0] or self.vouches(at, key, present, time) for present, time in client.summaries):
+            return
+        if node.contained is not None and client.source not in ("any", at) and has[0] <= client.highest and self.without != "C8":
+            return
+        self.reads += 1
+        assert not any(v[2] == key and v > has for v in client.past), f"{key}: {at} goes back to {has}"
+        if has[0]:
+            self.learn(client, at, has)
+
+    def sync(self, source, target, keys="pqr"):
+        if not self.passes(source, target):
+            return
+        theirs, node = self.nodes[source], self.nodes[target]
+        theirs.synced = len(theirs.log)
+        had = {key: {v for v in theirs.log if v[2] == key} for key in "pqr" if source in self.owners(source, key)}
+        own = {key for key in "pqr" if target in self.owners(target, key)}
+        if not theirs.has_crashed:
+            node.reports[source] = (theirs.time, had)
+        fetched = own & set(keys)
+        for version in theirs.log:
+            if version[2] in fetched:
+                node.apply(version)
+        if own <= fetched & set(had):
+            node.contained = None
+
+    def crash(self, name):
+        node, self.has_failed = self.nodes[name], True
+        del node.log[node.synced:]
+        node.contained, node.reports, node.has_crashed = set(node.log), {}, True
+        self.flight = []  # A boot takes longer than a request.
+
+    def vacate(self):
+        """The next owner copies the other old owners, which refuse deltas of the old ring from then on."""
+        self.has_failed, self.flight = True, []
+        for version in self.nodes["B"].log + self.nodes["C"].log:
+            self.acknowledge("A", version)
+        for name in "ABC":
+            self.nodes[name].epoch = 1
+
+    def step(self):
+        rng, dice = self.rng, self.rng.random()
+        client, key, (at, other) = rng.choice(self.clients), rng.choice("pqr"), rng.sample("ABCD", 2)
+        if dice < .7:
+            at = next((n for n, node in self.nodes.items() if node.contained is not None and rng.random() < .7), at)
+            if at in self.owners(at, key) and client.epoch <= self.nodes[at].epoch:
+                if dice < .2:
+                    self.write(client, at, key, other)
+                else:
+                    self.read(client, at, key)
+        elif dice < .78:
+            self.clients[self.clients.index(client)] = Client()
+        elif dice < .86 and self.flight:
+            target, version = self.flight.pop(rng.randrange(len(self.flight)))
+            if self.delivers(version[1], target):
+                self.acknowledge(target, version)
+        elif dice < .94:
+            self.sync(at, other, rng.choice(("pqr", key)))
+        elif dice < .98:
+            self.absent = rng.choice(["", *"BCDD"])
+        elif not self.has_failed and self.crashes:
+            self.crash(at)
+        elif not self.has_failed and self.absent == "D":
+            self.vacate()
+
+    def check(self):
+        for version, (_, summaries, _) in self.stored.items():
+            assert all(time < version[0] for _, time in summaries), "no clock may ever reach the time of a summary"
+
+
+def run(seed, without=None, kind=World):
+    world = kind(seed, without)
     for _ in range(300):
         world.step()
     world.check()
@@ -238,7 +442,7 @@ def run(seed, without=None):
 def first_failure(without, seeds):
     for seed in range(seeds):
         try:
-            run(seed, without)
+            run(seed, without, World if without in LEAVE_OUT else Outages)
         except AssertionError as problem:
             return f"seed {seed}: {problem}"
     return None
@@ -247,12 +451,15 @@ def first_failure(without, seeds):
 def main():
     if len(sys.argv) > 1:
         run(int(sys.argv[1]))
+        run(int(sys.argv[1]), kind=Outages)
         return
     worlds = [run(seed) for seed in range(int(os.environ.get("SEEDS", 500)))]
     reads, riders = sum(w.reads for w in worlds), sum(w.riders for w in worlds)
     assert reads and riders
     print(f"{len(worlds)} seeds hold, with {reads} reads and {riders} riders")
-    for rule, what in LEAVE_OUT.items():
+    outages = [run(seed, kind=Outages) for seed in range(len(worlds) // 3)]
+    print(f"and in outages, with {sum(w.reads for w in outages)} reads and {sum(w.summarized for w in outages)} summaries")
+    for rule, what in {**LEAVE_OUT, **LEAVE_OUT_IN_OUTAGES}.items():
         failure = first_failure(rule, 5000)
         if failure is None:
             sys.exit(f"{rule} was left out and not caught")
