@@ -31,7 +31,7 @@ struct sim_options {
   std::string faults = "all", buckets = "all", trace, bug;
   std::vector<size_t> measure;
   unsigned round_trip_ms = 1;
-  bool shrink = false, fail_fast = false, quiet = false;
+  bool sites = false, shrink = false, fail_fast = false, quiet = false;
 };
 
 std::vector<std::string> words_of(const std::string& list) {
@@ -93,6 +93,7 @@ run_options run_of(const sim_options& o) {
   r.operations_max = o.operations;
   r.fault_events_max = o.fault_events;
   r.planted = o.bug;
+  r.sites = o.sites;
   r.trace_file = o.trace;
   for (const auto& word : words_of(o.faults))
     if (word == "all")
@@ -178,6 +179,8 @@ int parse_and_run(int argc, char** argv) {
                  fmt::format("Buckets to use, separated by commas: {}", fmt::join(bucket_words(), ", ")))
       ->capture_default_str()
       ->check([](const std::string& text) { return check_words(text, bucket_words()); });
+  app.add_flag("--sites", o.sites,
+               "Add zones, site cuts and long absences. Unless buckets are named, each seed draws two");
   app.add_option("--operations", o.operations, "End the load after this many operations (0: no limit)")
       ->check(check_digits);
   app.add_option("--fault-events", o.fault_events, "Maximum number of faults (0: no limit)")->check(check_digits);
@@ -195,7 +198,8 @@ int parse_and_run(int argc, char** argv) {
                      "Print the costs of idling, failovers and a join for these cluster sizes, separated by commas")
           ->delimiter(',')
           ->check(CLI::Range(3, 300))
-          ->excludes("--seeds", "--nodes", "--minutes", "--clients", "--faults", "--buckets", "--trace", "--shrink");
+          ->excludes("--seeds", "--nodes", "--minutes", "--clients", "--faults", "--buckets", "--sites", "--trace",
+                     "--shrink");
   app.add_option("--round-trip-ms", o.round_trip_ms, "Distance between the nodes for --measure")
       ->capture_default_str()
       ->check(CLI::Range(1, 300))

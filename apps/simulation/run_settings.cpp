@@ -1,6 +1,7 @@
 #include "apps/simulation/run_settings.hpp"
 
 #include "apps/simulation/faults/faults.hpp"
+#include "apps/simulation/sites/site_settings.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/world/random.hpp"
 
@@ -66,6 +67,12 @@ bool is_named(const run_options& o, const config::bucket_config& b) {
   return std::find(o.buckets.begin(), o.buckets.end(), b.name) != o.buckets.end();
 }
 
+/// Any one bucket can keep a member from being vacated, so a run with sites has only two.
+void keep_two(std::vector<config::bucket_config>& buckets, random_stream& dice) {
+  while (buckets.size() > 2)
+    buckets.erase(buckets.begin() + static_cast<std::ptrdiff_t>(dice.below(buckets.size())));
+}
+
 } // namespace
 
 bool has_topology(const run_options& options) {
@@ -78,7 +85,7 @@ bool has_topology(const run_options& options) {
 
 bool mixes_versions(const run_options& o) {
   auto all = default_buckets(o.nodes);
-  return o.seed % 3 == 1 &&
+  return o.seed % 3 == 1 && !o.sites &&
          std::none_of(all.begin(), all.end(), [&o](const auto& b) { return !suits_all_versions(b) && is_named(o, b); });
 }
 
@@ -117,6 +124,10 @@ config::cluster_config cluster_of(const run_options& o) {
     } else if (b.id == flushed_bucket) {
       b.in_one_partition = b.durability == durability::interval || !dice.one_in(3);
     }
+  if (o.sites && o.buckets.empty())
+    keep_two(cluster.buckets, dice);
+  if (o.sites)
+    add_sites(cluster, dice);
   return cluster;
 }
 
@@ -140,7 +151,9 @@ world::options world_options(const run_options& o) {
   w.cluster = cluster_of(o);
   w.spares = has_topology(o) ? 2 : 0;
   w.mixed_versions = mixes_versions(o);
-  if (o.seed % 9 == 5) // Each start draws one of the versions that know all kinds of buckets.
+  if (o.sites)
+    w.zone_delay = std::chrono::milliseconds{random_stream{o.seed * 11}.below(40)};
+  else if (o.seed % 9 == 5) // Each start draws one of the versions that know all kinds of buckets.
     w.adjust = [](size_t, node_env& env) {
       random_stream dice{env.incarnation};
       env.speaks.newest = static_cast<uint16_t>(dice.between(first_with_transactions, message_version_newest));
@@ -169,6 +182,8 @@ std::string command_of(const run_options& o) {
       command += fmt::format(" --{} {}", name, fmt::join(values, ","));
   };
   add("buckets", o.buckets);
+  if (o.sites)
+    command += " --sites";
   if (o.operations_max != 0)
     command += fmt::format(" --operations {}", o.operations_max);
   if (o.fault_events_max != 0)

@@ -12,6 +12,7 @@
 #include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/settling.hpp"
+#include "apps/simulation/sites/site_drills.hpp"
 #include "apps/simulation/workloads/collection_load.hpp"
 #include "apps/simulation/workloads/crdt_clients.hpp"
 #include "apps/simulation/workloads/field_clients.hpp"
@@ -51,7 +52,8 @@ public:
   void run() {
     // A few quiet moments in between: what goes wrong early is found early, and with its time.
     constexpr int moments = 4;
-    if (options_.seed % 8 == 7 && !options_.faults.empty())
+    auto lacks_a_node = options_.seed % 8 == 7 && !options_.faults.empty();
+    if (lacks_a_node)
       faults_.begin_without(options_.seed / 8 % options_.nodes);
     if (!advance(seconds{3}))
       return;
@@ -65,6 +67,8 @@ public:
     collections_.start(options_.duration);
     watch_logs();
     check_stores_after_pages(world_, checks_);
+    if (options_.sites)
+      begin_with_sites(!lacks_a_node);
     faults_.start();
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
     if (options_.seed % 2 == 0)
@@ -84,6 +88,7 @@ public:
     world_.on_page({}); // Later steps damage the stores on purpose.
     clients_.stop();
     crdt_clients_.stop();
+    site_clients_.stop();
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
@@ -114,6 +119,7 @@ public:
       return;
     clients_.read_everything();
     crdt_clients_.read_everything();
+    site_clients_.read_everything();
     listings_.list_everything(members());
     clients_.use_dropped();
     strong_clients_.use_everything(members());
@@ -125,7 +131,9 @@ public:
     if (!collections_.pages_settle())
       return;
     repair_damage();
-    if (world_.violations().empty() && has_topology(options_) && options_.seed % 5 == 3 && members().size() >= 3)
+    if (options_.sites)
+      check_primary_zones(world_);
+    else if (world_.violations().empty() && has_topology(options_) && options_.seed % 5 == 3 && members().size() >= 3)
       lose_last_copies();
     else if (world_.violations().empty() && options_.faults.count(fault_kind::slow) > 0)
       serve_beside_slow_node();
@@ -160,6 +168,13 @@ private:
   }
 
   bool advance(sim_time by) { return world_.run_until(world_.now() + by); }
+
+  void begin_with_sites(bool with_drill) {
+    site_clients_.start();
+    if (with_drill)
+      run_site_drill(world_, site_clients_, seeds_.split());
+    faults_.add_site_faults();
+  }
 
   /// All spares become members at once, one of them perhaps in place of another node. They start a little later, are
   /// linked to one after the other, and no write through those that stay may fail meanwhile.
@@ -336,6 +351,7 @@ private:
   transaction_clients transactions_{world_, seeds_.split(),
                                     sim_time{seconds{12}} / std::max<size_t>(options_.clients, 1)};
   crdt_clients crdt_clients_{world_, history_, seeds_.split(), client_options()};
+  site_clients site_clients_{world_, history_, random_stream{options_.seed * 13}, client_options()};
   time_watch times_{world_};
   run_checks checks_{world_, history_, faults_};
   settling settling_{world_, faults_, checks_};

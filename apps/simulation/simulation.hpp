@@ -42,6 +42,7 @@ struct run_options {
   uint64_t operations_max = 0;   ///< Stop the load after so many operations (for shrinking); 0: no limit.
   uint64_t fault_events_max = 0; ///< Stop the faults after so many (for shrinking); 0: no limit.
   std::string planted;           ///< Name of a planted bug, in builds that have them.
+  bool sites = false;            ///< Adds zones and vacating, with the clients, drills and faults in sites/.
 };
 
 struct run_result {

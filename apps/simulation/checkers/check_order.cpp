@@ -1,5 +1,6 @@
 // What follows from the order of operations alone: two quorums meet in a node that saw both.
 #include "apps/simulation/checkers/checkers.hpp"
+#include "apps/simulation/sites/zone_quorums.hpp"
 
 #include <fmt/format.h>
 
@@ -15,7 +16,7 @@ using protocol::quorum_level;
 uint32_t owners_of(const config::bucket_config& b, const quorum_level& all, const quorum_level& owners, uint32_t n,
                    uint32_t by_default) {
   auto only = owners.resolve(n, 0).value_or(0);
-  return b.sloppy ? only : std::max(only, all.resolve(n, std::min(by_default, n)).value_or(0));
+  return b.sloppy ? only : std::max(only, least_owners(all, n, by_default));
 }
 
 uint32_t owners_of(const config::bucket_config& b, const protocol::quorums& numbers, const operation& op, bool reads) {
@@ -38,6 +39,9 @@ bool quorums_meet(const evidence& e, const key_model& k, const operation& earlie
   // An owner that lost its disk acknowledges before it has met those who know the earlier one
   // (docs/internals/eventual.md, "Later writes win").
   auto lost = may_have_lost(e, k, earlier, later.completed).all();
+  if (lost == 0 && !k.changed_owners(earlier.invoked, later.completed) &&
+      meet_in_zone(e, k, {earlier, earlier.is_read()}, {later, begins_with_read}))
+    return true;
   return left > lost && left - lost + asked > numbers->n &&
          ((lost == 0 && carried_over(e, k, earlier, later, left, asked)) ||
           !k.changed_owners(earlier.invoked, later.completed));

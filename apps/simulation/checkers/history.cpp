@@ -93,6 +93,8 @@ std::string level_of(const quorum_level& level) {
     return "quorum";
   case kind::all:
     return "all";
+  case kind::local:
+    return "local";
   case kind::number:
     return std::to_string(level.count);
   default:

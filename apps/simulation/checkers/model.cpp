@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/crdt_state.hpp"
 #include "apps/simulation/checkers/match_removes.hpp"
+#include "apps/simulation/sites/zone_quorums.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
@@ -353,6 +354,10 @@ bool carried_over(const evidence& e, const key_model& k, const operation& earlie
   auto b = k.numbers(e.bucket(k.bucket), earlier.invoked, later.completed);
   if (!b)
     return false;
+  auto known = known_between(k, earlier.invoked, later.completed);
+  if (!quorums_overlap(e.bucket(k.bucket), *b) && // Such a bucket moves without its vacated owners (rule V3).
+      std::any_of(known.begin(), known.end(), [](const auto& x) { return x.has_vacated; }))
+    return false;
   // What W owners had before it began, each new owner has. Later, somebody may still read fewer than R from those
   // before, whom nobody writes to any more.
   auto all_have_it = !k.changed_owners(earlier.invoked, earlier.completed);
@@ -409,17 +414,23 @@ bool must_see(const evidence& e, const key_model& k, const operation& write, con
   auto in_the_end = read.must_succeed;
   auto counts = !bucket.sloppy || in_the_end; // Whoever acknowledged and answered, not owners alone.
   auto numbers = k.numbers(bucket, write.invoked, read.completed);
+  if (meet_in_zone(e, k, {write, false}, {read, true})) {
+    auto w = numbers && numbers->zones.local_w ? numbers->w : 1;
+    if (may_have_lost(e, k, write, read.completed).left_of(w, w) == w)
+      return true;
+  }
   if (!numbers) { // By the numbers of whatever time: each read meets each write, as long as nothing else is asked for.
     auto by_default = write.request.write.level == protocol::quorum_level::kind::bucket_default &&
                       read.request.read.level == protocol::quorum_level::kind::bucket_default;
-    return counts && by_default && may_have_lost(e, k, write, read.completed).all() == 0;
+    return (in_the_end || (counts && by_default && defaults_meet(e, k, write, read))) &&
+           may_have_lost(e, k, write, read.completed).all() == 0;
   }
   auto n = numbers->n;
   auto written = write.request.write_owners.resolve(n, 0).value_or(0);
   auto asked = read.request.read_owners.resolve(n, 0).value_or(0);
   if (counts) {
-    written = std::max(written, write.request.write.resolve(n, std::min(numbers->w, n)).value_or(0));
-    asked = std::max(asked, read.request.read.resolve(n, std::min(numbers->r, n)).value_or(0));
+    written = std::max(written, least_owners(write.request.write, n, numbers->w));
+    asked = std::max(asked, least_owners(read.request.read, n, numbers->r));
   }
   return may_have_lost(e, k, write, read.completed).left_of(written, numbers->w) + asked > n &&
          carried_over(e, k, write, read, written, asked);

@@ -1,6 +1,7 @@
 #include "apps/simulation/faults/faults.hpp"
 
 #include "apps/simulation/faults/fault_kinds.hpp"
+#include "apps/simulation/sites/site_faults.hpp"
 #include "protocol/link/cluster_time.hpp"
 
 #include <algorithm>
@@ -115,6 +116,7 @@ void fault_planner::bring_back(uint64_t times) {
     w_.after(milliseconds{500}, [this, times] { bring_back(times - 1); });
 }
 
+void fault_planner::add_site_faults() { faults_.push_back(make_site_fault(*scene_)); }
 void fault_planner::begin_without(size_t node) { scene_->begin_without(node); }
 void fault_planner::acknowledged(size_t node) {
   for (auto& f : faults_)

@@ -17,6 +17,12 @@ constexpr int seconds_before_force = 10;
 using std::chrono::milliseconds;
 using order_kind = topology_order::kind;
 
+/// With n_per_zone, N shrinks with the zones, down to what a numeric quorum needs.
+uint32_t nodes_needed(const protocol::bucket& b) {
+  auto needed = [](const protocol::quorums& x) { return x.zones.n_per_zone == 0 ? x.n : std::max({3U, x.r, x.w}); };
+  return std::max(needed(b.present()), needed(b.beside()));
+}
+
 class topology_fault final : public fault {
 public:
   explicit topology_fault(fault_scene& scene) : fault(scene) {
@@ -322,8 +328,11 @@ std::optional<protocol::topology_change> fault_scene::add_due(const std::vector<
   const auto* m = w.newest_ring().find(w.cluster().nodes[*dead].name);
   if (m == nullptr || m->state == protocol::member_state::gone)
     return std::nullopt;
-  if (!vacant.empty() && (too_few_without_dead() || random.one_in(2)))
-    return protocol::replace_node{m->name, w.newcomer(vacant[random.below(vacant.size())]), true};
+  if (!vacant.empty() && (too_few_without_dead() || random.one_in(2))) {
+    auto successor = w.newcomer(vacant[random.below(vacant.size())]);
+    successor.zone = m->zone;
+    return protocol::replace_node{m->name, successor, true};
+  }
   return protocol::remove_node{m->name};
 }
 
@@ -339,7 +348,7 @@ bool fault_scene::too_few_without_dead() const { return staying_without_dead() <
 void fault_scene::keep_fewer_copies(std::vector<protocol::topology_change>& changes) const {
   auto left = staying_without_dead();
   for (const auto& b : w.newest_ring().buckets)
-    if (std::max(b.n, b.beside().n) > left && left > 0) {
+    if (nodes_needed(b) > left && left > 0) {
       protocol::set_bucket change{b.name, {}};
       change.settings.n = left;
       change.settings.r = change.settings.w = left / 2 + 1;
@@ -350,7 +359,7 @@ void fault_scene::keep_fewer_copies(std::vector<protocol::topology_change>& chan
 uint32_t fault_scene::owners_max() const {
   uint32_t n = 1;
   for (const auto& b : w.newest_ring().buckets)
-    n = std::max({n, b.n, b.beside().n});
+    n = std::max(n, nodes_needed(b));
   return n;
 }
 

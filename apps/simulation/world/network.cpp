@@ -313,7 +313,7 @@ void network::send(size_t from, size_t to, std::shared_ptr<in_flight> m) {
   d.busy_until = std::max(d.busy_until, host_.now());
   if (auto rate = d.bytes_per_s > 0 ? d.bytes_per_s : profile_.bytes_per_s; rate > 0)
     d.busy_until += sim_time{m->bytes * std::nano::den / rate};
-  auto at = d.busy_until + delay() + d.extra;
+  auto at = d.busy_until + delay() + d.distance + d.extra;
   if (!profile_.reorder)
     at = std::max(at, by.last_delivery);
   by.last_delivery = std::max(at, by.last_delivery);

@@ -79,6 +79,8 @@ public:
   /// Every second message of the node is lost, until told otherwise.
   void lose_words(size_t from, bool lost) { loses_words_[from] = lost; }
   void slow_link(size_t from, size_t to, std::chrono::milliseconds extra) { link(from, to).extra = extra; }
+  /// A delay that no healing ends.
+  void set_distance(size_t from, size_t to, sim_time delay) { link(from, to).distance = delay; }
   void narrow_link(size_t from, size_t to, uint64_t bytes_per_s) { link(from, to).bytes_per_s = bytes_per_s; }
   /// The batches of one lane are held up for so long, or lost, while all else goes on.
   void stall_lane(size_t from, size_t to, size_t lane, sim_time duration, bool lost);
@@ -106,7 +108,7 @@ private:
   };
   struct direction {
     bool cut = false;
-    sim_time extra{};
+    sim_time distance{}, extra{};
     uint64_t bytes_per_s = 0;                        // 0: that of the profile.
     sim_time busy_until{};                           // With what has been sent, if the bandwidth is limited.
     uint64_t stream = 0;                             // What is on its way in an older one is lost.

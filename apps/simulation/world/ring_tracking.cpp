@@ -2,6 +2,7 @@
 #include "apps/simulation/world/world_impl.hpp"
 
 #include "actors/node/node_setup.hpp"
+#include "apps/simulation/sites/ring_audit.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -23,6 +24,8 @@ void world::impl::note_ring(protocol::ring ring) {
   if (!rings.empty() && ring.epoch <= rings.back().ring->epoch)
     return;
   note_roles(ring);
+  if (auto fault = ring.uses_sites() ? fault_of_table(ring) : ""; !fault.empty())
+    report({"every zone has its copies", fault, now()});
   rings.push_back({std::make_shared<const protocol::ring>(std::move(ring)), now()});
 }
 
@@ -133,8 +136,14 @@ std::vector<world::ownership> world::ownerships(bucket_id bucket, const std::str
     auto partition = b->partition_of(key, known.ring->partitions());
     ownership x{result.empty() ? sim_time{} : known.since, indexes(known.ring->owners_of(partition, b->n)),
                 indexes(known.ring->also_written(partition, *b)), b->present()};
-    if (result.empty() || result.back().owners != x.owners || result.back().others != x.others ||
-        result.back().numbers != x.numbers)
+    x.zones.resize(b->zones.n_per_zone != 0 ? nodes() : 0);
+    for (const auto& m : known.ring->members) {
+      x.has_vacated = x.has_vacated || (m.is_vacated() && known.ring->owns(m.id, partition, b->n));
+      if (!x.zones.empty())
+        x.zones[index_of(m.id)] = m.zone;
+    }
+    auto fields = [](const ownership& o) { return std::tie(o.owners, o.others, o.numbers, o.zones, o.has_vacated); };
+    if (result.empty() || fields(result.back()) != fields(x))
       result.push_back(std::move(x));
   }
   return result;

@@ -20,6 +20,7 @@ config::cluster_config with_spares(config::cluster_config cluster, size_t spares
     auto number = cluster.nodes.size() + 1;
     n.name = fmt::format("n{}", number);
     n.host = fmt::format("10.0.0.{}", number);
+    n.zone = cluster.nodes[i].zone;
     cluster.nodes.push_back(std::move(n));
   }
   return cluster;
@@ -38,6 +39,10 @@ world::impl::impl(options o)
       nodes(cluster.nodes.size()) {
   for (size_t n = opts.cluster.nodes.size(); n < nodes.size(); ++n)
     nodes[n].member_by_order = true;
+  for (size_t a = 0; a < nodes.size(); ++a)
+    for (size_t b = 0; b < nodes.size(); ++b)
+      if (cluster.nodes[a].zone != cluster.nodes[b].zone)
+        net.set_distance(a, b, opts.zone_delay);
   net.sample_wire(opts.samples_wire);
   note_ring(claim_ring(opts.cluster));
 }
@@ -321,6 +326,7 @@ protocol::new_node world::newcomer(size_t node) {
   protocol::new_node n;
   n.name = impl_->name(node);
   n.host = impl_->cluster.nodes[node].host;
+  n.zone = impl_->cluster.nodes[node].zone;
   n.peer_port = 7000;
   n.resp_port = 6379;
   n.directory = x.directory;

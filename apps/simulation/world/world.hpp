@@ -77,6 +77,7 @@ public:
     size_t shards = 2;              ///< Per node.
     /// Only a sample of the heartbeats and lease notes is serialized, which is faster. bytes() is then too low.
     bool samples_wire = false;
+    sim_time zone_delay{}; ///< Added to each message between nodes whose configured zones differ.
     node_env::page_limits pages;
     protocol::trim_limits trims;
     protocol::log_limits logs;
@@ -264,9 +265,11 @@ public:
   /// had it since the beginning of time, the last ones of one that was dropped have it for ever.
   struct ownership {
     sim_time since{};
-    std::vector<size_t> owners;  ///< Who is read.
-    std::vector<size_t> others;  ///< Of whom writes need a quorum too.
-    protocol::quorums numbers{}; ///< The bucket's, for those who are read.
+    std::vector<size_t> owners;       ///< Who is read.
+    std::vector<size_t> others;       ///< Of whom writes need a quorum too.
+    protocol::quorums numbers{};      ///< The bucket's, for those who are read.
+    std::vector<std::string> zones{}; ///< By node, if the bucket has n_per_zone.
+    bool has_vacated = false;         ///< One of `owners` is vacated.
   };
   std::vector<ownership> ownerships(bucket_id bucket, const std::string& key) const;
 

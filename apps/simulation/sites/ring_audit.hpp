@@ -1,0 +1,20 @@
+// What rings must show about zones and absent members. These checks share no code with the product's plans.
+#pragma once
+
+#include "protocol/ring/ring.hpp"
+
+#include <set>
+#include <string>
+
+namespace crema::simulation {
+
+/// Checks the table that the ring has, or is moving to: each bucket has N owners, no owner is vacated, and n_per_zone
+/// holds in every zone (rule S2). @returns the first fault; empty if there is none.
+std::string fault_of_table(const protocol::ring& ring);
+
+/// True if a documented guard may keep these members from being vacated, or the change from ending.
+bool may_block_vacating(const protocol::ring& ring, const std::set<node_id>& absent);
+
+bool owns_anything(const protocol::ring& ring, node_id node);
+
+} // namespace crema::simulation

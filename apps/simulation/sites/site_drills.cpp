@@ -1,0 +1,168 @@
+#include "apps/simulation/sites/site_drills.hpp"
+
+#include "apps/simulation/sites/ring_audit.hpp"
+#include "apps/simulation/sites/site_faults.hpp"
+#include "apps/simulation/sites/site_settings.hpp"
+#include "apps/simulation/world/message_kinds.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::simulation {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+void expect_soon(world& w, const char* checker, const std::function<bool()>& holds) {
+  constexpr seconds time_max{90};
+  if (w.run_until(holds, time_max) && !holds())
+    w.report({checker, fmt::format("not after {} s, in epoch {}", time_max.count(), w.newest_ring().epoch), w.now()});
+}
+
+class site_drill {
+public:
+  site_drill(world& w, site_clients& clients, random_stream random) : w_(w), clients_(clients), random_(random) {}
+
+  void run() {
+    advance(seconds{2});
+    auto zones = members_by_zone(w_);
+    const auto& site = zones.at(member_at(w_, any_node())->zone);
+    auto is_site = zones.size() > 1 && site.size() > 1;
+    auto dice = random_.below(10);
+    if (dice < 2 && is_site)
+      cut_site(site);
+    else if (dice == 2 && is_site)
+      lose_most_of(site);
+    else if (dice == 3)
+      break_link();
+    else if (dice < 6 && zones.size() > 1)
+      change_amid_lag();
+    else
+      keep_away();
+    bring_back();
+  }
+
+private:
+  void advance(sim_time by) { w_.run_until(w_.now() + by); }
+  size_t any_node() { return random_.below(w_.members().size()); }
+  const protocol::ring& ring() const { return w_.newest_ring(); }
+
+  void bring_back() {
+    w_.heal_all();
+    for (auto node : w_.members())
+      w_.start(node);
+  }
+
+  void expect_no_move(const std::string& outage) {
+    w_.trace("drill: " + outage);
+    auto moves = [this] { return ring().job.has_value() || ring().last_vacating != 0; };
+    if (w_.run_until(moves, w_.cluster().vacate_after + seconds{6}) && moves())
+      w_.report({"outages move nothing", "partitions move while " + outage, w_.now()});
+  }
+
+  void cut_site(const std::vector<size_t>& site) {
+    cut_off(w_, site);
+    clients_.expect_local_service(true);
+    expect_no_move("a site is cut off");
+    clients_.expect_local_service(false);
+  }
+
+  void lose_most_of(const std::vector<size_t>& site) {
+    for (size_t i = 0; i <= site.size() / 2; ++i)
+      w_.crash_process(site[i]);
+    expect_no_move("most of a site is down");
+  }
+
+  void break_link() {
+    cut_off(w_, {0}, {any_node()}); // The first member is the first to propose.
+    expect_no_move("one link is broken");
+  }
+
+  /// Some nodes get no data from the others, but they hear heartbeats and rings.
+  void change_amid_lag() {
+    w_.trace("drill: replication lags");
+    std::vector<bool> lags(w_.nodes());
+    for (auto node : w_.members())
+      lags[node] = random_.one_in(3);
+    auto until = w_.now() + seconds{15};
+    w_.hold_messages([&w = w_, lags, until](size_t from, size_t to, message_kind what) {
+      auto is_data = what == message_kind::apply || what == message_kind::sync_page || what == message_kind::read;
+      return is_data && lags[to] && !lags[from] ? until - w.now() : sim_time{};
+    });
+    advance(seconds{6});
+    w_.order(0, {topology_order::kind::plan, {random_site_change(w_, random_)}, {}}, [&w = w_](const std::string&) {
+      w.order(0, {topology_order::kind::commit, {}, {}}, [](const std::string&) {});
+    });
+    w_.run_until(until);
+    w_.hold_messages({});
+  }
+
+  /// The node goes on behind a cut, or dies there with writes that only it has, or dies at once.
+  void take_out(size_t node) {
+    absent_.insert(member_at(w_, node)->id);
+    auto dice = random_.below(4);
+    if (dice > 0)
+      cut_off(w_, {node});
+    if (dice == 1)
+      advance(seconds{3});
+    if (dice < 2)
+      w_.crash_process(node);
+  }
+
+  size_t absent_owners() const {
+    return static_cast<size_t>(
+        std::count_if(absent_.begin(), absent_.end(), [this](node_id x) { return owns_anything(ring(), x); }));
+  }
+
+  void expect_live_copies() {
+    auto due = w_.now() + w_.cluster().vacate_after + seconds{6};
+    expect_soon(w_, "lost copies come back", [&] {
+      return (!ring().job && absent_owners() == 0) || (w_.now() > due && may_block_vacating(ring(), absent_));
+    });
+  }
+
+  void keep_away() {
+    w_.trace("drill: members stay absent");
+    take_out(any_node());
+    if (random_.one_in(2)) { // A second member goes during the first change, or after it.
+      if (random_.one_in(3))
+        expect_live_copies();
+      else
+        w_.run_until([this] { return ring().joint(); }, 2 * w_.cluster().vacate_after);
+      take_out(any_node());
+    }
+    expect_live_copies();
+    if (ring().last_vacating == 0)
+      return;
+    advance(milliseconds{random_.below(12'000)}); // Sessions forget their pasts, and tombstones become due.
+    bring_back();
+    auto has_places_for_all = ring().members.size() <= ring().partitions();
+    if (random_.one_in(2) && has_places_for_all) // Otherwise the members return amid other faults.
+      expect_soon(w_, "a returned member gets its share",
+                  [this] { return !ring().job && absent_owners() == absent_.size(); });
+  }
+
+  world& w_;
+  site_clients& clients_;
+  random_stream random_;
+  std::set<node_id> absent_;
+};
+
+} // namespace
+
+void run_site_drill(world& w, site_clients& clients, random_stream random) { site_drill{w, clients, random}.run(); }
+
+void check_primary_zones(world& w) {
+  expect_soon(w, "primaries are in their zone", [&w] {
+    const auto& ring = w.newest_ring();
+    return std::all_of(ring.roles.begin(), ring.roles.end(), [&ring](const auto& x) {
+      auto is_there = [&](node_id id) { return ring.find(id)->zone == ring.find_bucket(x.first.bucket)->primary_zone; };
+      return is_there(x.second.primary) || std::none_of(x.second.in_sync.begin(), x.second.in_sync.end(), is_there);
+    });
+  });
+}
+
+} // namespace crema::simulation
