@@ -132,9 +132,18 @@ private:
       return found("replies follow the oracle",
                    fmt::format("it got {} and not {}, from ({})", told, wanted, state.text()));
     if (auto fault = effect && !op_.is_read() ? fault_of_delta(e_, k_, {op_, context_, state, view}, *effect) : "";
-        !fault.empty())
+        !fault.empty() && !is_expired_set(state, view))
       return found(wrong_delta, fmt::format("{}, after reading ({})", fault, state.text()));
     return std::nullopt;
+  }
+
+  /// A SET whose deadline passes while it reads has the effect of DEL.
+  bool is_expired_set(const crdt_state& state, const crdt_view& view) const {
+    auto removal = op_.request;
+    removal.what = client_request::kind::remove;
+    return op_.request.what == client_request::kind::put && op_.request.ttl_ms != 0 &&
+           op_.wall_invoked + op_.request.ttl_ms <= op_.wall_completed &&
+           fault_of_delta(e_, k_, {op_, context_, state, view}, crdt_effect{removal, view.content()}).empty();
   }
 
   violation found(std::string checker, const std::string& what) const {
