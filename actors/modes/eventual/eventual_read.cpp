@@ -33,7 +33,8 @@ void eventual_operation::start_read() {
   asked_at_ = context_.now;
   asked_late_ = 0;
   answerer_.reset();
-  if (n > required)
+  if (n > required || (bucket->sloppy && std::any_of(nodes_.begin(), nodes_.end(),
+                                                     [this](node_id x) { return context_.peers[x].is_late; })))
     context_.hedge_later(*this, asked_at_, true);
   get_->start(*this);
 }
@@ -60,6 +61,13 @@ void eventual_operation::hedge(bool soon) {
     return context_.hedge_later(*this, asked_at_, false);
   ++counts_.hedged;
   hedged_ = true;
+  if (bucket->sloppy && request.read_owners.is_default() && !stays_in_zone_ && !get_->has_owner_to_ask()) {
+    const auto& list = context_.peers.preference_list(partition, *bucket);
+    auto may_stand_in = [this](node_id x) { return context_.peers.reachable(x) && !may_ask(x); };
+    for (size_t i = 0; i < owners_; ++i) // A fallback replaces a slow owner like one that is down.
+      if (owes(i) && context_.peers[nodes_[i]].is_late && std::any_of(list.begin(), list.end(), may_stand_in))
+        get_->failed(nodes_[i], errc::no_quorum, *this);
+  }
   get_->hedge(*this);
   if (!get_->replied() && get_->has_owner_to_ask()) // That one may be silent as well.
     context_.hedge_later(*this, context_.now, true);
