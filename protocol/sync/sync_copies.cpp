@@ -4,6 +4,7 @@
 
 #include "protocol/planted.hpp"
 #include "protocol/ring/vacated_owners.hpp"
+#include "protocol/ring/zone_overlap.hpp"
 #include "protocol/sync/vnode_turns.hpp"
 
 #include <algorithm>
@@ -109,6 +110,7 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
   uint32_t met = 0, copies = 0; // Of other copies, unless there is nobody else, each may be counting on the other.
   uint32_t empty = 0;           // They wait for a copy of somebody, and know of nothing that is not here.
   uint32_t excused = 0;
+  std::set<node_id> complete;
   const auto& bucket = *ring_->find_bucket(v.note.id.bucket);
   auto owners = owners_of(v.note.id);
   if (planted(bug::copy_meets_only_zone))
@@ -123,9 +125,14 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
       continue;
     }
     ++(!note->gives() ? empty : note->state == vnode_state::catching_up ? copies : met);
+    if (note->complete())
+      complete.insert(owner);
   }
   auto here = owns(self_, v.note.id) ? 1U : 0U;
   if (met + copies + empty + here + (met > 0 ? excused : 0) == owners.size())
+    return true;
+  if (bucket.zones.local_w &&
+      overlaps_each_zone(*ring_, bucket, owners, [&](node_id x) { return complete.count(x) > 0; }))
     return true;
   // What every owner had acknowledged one of them tells, and a few that have crashed together have most likely.
   return v.facts.after_crash ? met > 0 || met + copies + here > owners.size() / 2 : met >= needed;

@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/vacated_owners.hpp"
+#include "protocol/ring/zone_overlap.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -124,6 +125,9 @@ bool may_be_read_from_former(const ring& now, partition_id partition, const buck
     return epoch_of(node) < now.since_of(partition) && is_excused(now, node, bucket, bucket.beside(), former.size());
   }));
   if (know > 0 && know + excused == former.size())
+    return false;
+  if (bucket.zones.local_r &&
+      overlaps_each_zone(now, bucket, former, [&](node_id x) { return epoch_of(x) >= now.since_of(partition); }))
     return false;
   return know + bucket.beside().r < former.size() + 1;
 }

@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "protocol/ring/vacated_owners.hpp"
+#include "protocol/ring/zone_overlap.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/vacant_places.hpp"
@@ -153,7 +154,11 @@ private:
         size_t live = 0, excused = 0;
         for (auto node : owners)
           is_live(node) ? ++live : excused += is_excused(after, node, b, b.present(), owners.size()) ? 1 : 0;
-        if (live == 0 || (live + excused < owners.size() && live + std::min(b.r, b.w) <= owners.size()))
+        auto overlaps = [&](uint32_t quorum, bool is_local) {
+          return live + quorum > owners.size() || (is_local && overlaps_each_zone(after, b, owners, is_live));
+        };
+        if (live == 0 ||
+            (live + excused < owners.size() && !(overlaps(b.r, b.zones.local_r) && overlaps(b.w, b.zones.local_w))))
           return " has too few owners up to move a partition without stale reads";
       }
     }

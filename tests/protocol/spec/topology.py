@@ -38,7 +38,8 @@ granted here), each as successor of one that its proposer knows, and gossip spre
 Sites and vacating (docs/internals/sites.md). A case with N = 6 has two zones with three owners each, and 6,2,2 stands for
 local quorums. A local read must return the acknowledged writes of its own zone.
 
-    S1  A copy meets owners of any zone, as many as R3 says for the smallest local majority.
+    S1  A copy meets owners of any zone, as many as R3 says for the smallest local majority, or half of those in each
+        zone. The same suffices for R5.
     S3  Only owners in the coordinator's zone count, in both sets of a joint write.
     S4  In a switch to local quorums, the owners that stay meet the others too.
     V1  A vacated owner may be alive. It keeps its copy as in R6.
@@ -92,6 +93,7 @@ Epoch = namedtuple("Epoch", "kind owners other since")        # other: P of join
 def zone(name): return ord(name) % 2
 def is_local(s): return len(s.members) == 6 and s.w == 2
 def overlaps(s): return is_local(s) or s.r + s.w > len(s.members)
+def in_each_zone(nodes, s): return is_local(s) and all(sum(zone(n) == z for n in nodes) >= 2 for z in (0, 1))
 
 
 class Node:
@@ -143,7 +145,7 @@ class World:
             self.without == "R3-kept-reads" and len(old.members) < old.w + new.r)
         stays |= self.without == "S4" and old.plan in node.whole and is_local(new)
         stays |= self.without == "S1" and is_local(old) and len(givers & self.counted(old, node.name)) >= 2
-        stays |= self.all_but_vacated(givers, old, new)
+        stays |= self.all_but_vacated(givers, old, new) or in_each_zone(givers, old)
         if len(givers) >= need or stays or (self.without == "R3-again" and node.whole):
             node.whole.add(new.plan)
 
@@ -174,7 +176,8 @@ class World:
     def fence(self, name, epoch):
         """Does it know that N-R+1 of the former owners know that they are?"""
         _, owners, former, since = self.epochs[epoch]
-        if self.all_but_vacated({n for n in former.members if self.nodes[name].heard.get(n, -1) >= since}, former, owners):
+        aware = {n for n in former.members if self.nodes[name].heard.get(n, -1) >= since}
+        if self.all_but_vacated(aware, former, owners) or in_each_zone(aware, former):
             return True
         def gone(n): return n in self.gone or (self.without == "R5-gone" and frozenset((name, n)) in self.cut)
         return sum(gone(n) or self.nodes[name].heard.get(n, -1) >= since for n in former.members) >= len(former.members) - former.r + 1

@@ -134,6 +134,17 @@ TEST(Vacating, NamesTheGuardThatHolds) {
   strong.expect_guard(4, "without a primary");
 }
 
+TEST(Vacating, CountsLocalQuorumsInEachZone) {
+  const quorums local{6, 2, 2, {3, true, true}};
+  cluster apart{10, 2, local}, together{10, 2, local};
+  apart.now.buckets[0].sloppy = together.now.buckets[0].sloppy = false;
+  apart.down = {8};
+  apart.vacate(9);
+  EXPECT_EQ(apart.places_of(8) + apart.places_of(9), 0U);
+  together.down = {7};
+  together.expect_guard(9, "stale reads");
+}
+
 TEST(Vacating, PlansAgainAfterASecondDeath) {
   cluster c{5, 1, {3, 1, 1}};
   c.down = {4};
