@@ -118,7 +118,7 @@ std::string describe_change(const protocol::ring& before, const protocol::ring& 
       return fmt::format("the cluster stores {} from now on, so no member can go back to an older release",
                          format.words);
   if (before.settings != now.settings)
-    return "functions or keyspace notifications have changed";
+    return "settings or functions have changed";
   if (now.roles.empty() || !protocol::same_topology(before, now))
     return describe(now);
   size_t moved = 0, other = 0;

@@ -1,8 +1,9 @@
 """The settings for zones and for vacating pass through `crema serve`, the tools and a backup."""
 
 import json
+import subprocess
 
-from harness import SLOWNESS, wait_until
+from harness import BINARY, SLOWNESS, wait_until
 from serve import SECRET, Served
 from test_dump import DumpCase
 
@@ -29,7 +30,7 @@ class ZoneSettings(DumpCase):
         self.assertEqual(first.ask("CONFIG", "SET", "vacate-after-s", 900), "OK")
 
         file = self.directory() / "now.json"
-        file.write_bytes(self.crema(nodes, "config", "show")[0])
+        file.write_bytes(subprocess.check_output([BINARY, "config", "show", "--from", first.address], timeout=SOON))
         self.assertEqual(first.ctl("apply", str(file)).stdout, "the cluster is as the file says\n")
         self.assertIn('the loss of zone "2" would leave no majority', first.ctl("plan", "set-bucket", "near", "w=2").stdout)
 
