@@ -269,7 +269,7 @@ void add_zones(node_self self, nlohmann::json& status, const stats& s) {
     status["zones"].push_back({{"name", name},
                                {"members", x.members},
                                {"members_up", x.up},
-                               {"primaries", x.primaries},
+                               {"strong_primaries", x.primaries},
                                {"not_in_sync", x.not_in_sync},
                                {"lag_ms", in_ms(x.lag)}});
   if (auto risks = protocol::zone_risks(*st.ring); !risks.empty())

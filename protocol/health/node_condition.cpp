@@ -56,6 +56,19 @@ node_standing standing_among(const ring& ring, const std::set<node_id>& up) {
                                                                           : node_standing::cut_off;
 }
 
+/// True if this node lacks a local quorum, and a peer that could be Sentinel's master lacks none.
+bool another_zone_serves_better(const ring& ring, const node_facts& facts) {
+  auto has_local_quorums = [&](node_id node) {
+    return std::all_of(ring.buckets.begin(), ring.buckets.end(), [&](const bucket& b) {
+      return !(b.zones.local_r || b.zones.local_w) || serves_bucket(ring, b, facts.up, node);
+    });
+  };
+  return !has_local_quorums(facts.self) && std::any_of(ring.members.begin(), ring.members.end(), [&](const member& m) {
+    return m.votes() && facts.up.count(m.id) > 0 && facts.drained.count(m.id) == 0 && facts.fault_of(m.id).empty() &&
+           has_local_quorums(m.id);
+  });
+}
+
 std::string addresses_for_clients(const ring& ring, const node_facts& facts, const std::set<node_id>& peers) {
   std::string text;
   for (const auto& m : ring.members) {
@@ -169,7 +182,8 @@ node_condition assess(const ring& ring, const node_facts& facts) {
 
   // Unfit peers do not lower the standing: clients of a cluster whose disks all hang have nowhere better to go.
   const auto* me = ring.find(facts.self);
-  auto is_absent = x.starting || x.refuses_clients() || me == nullptr || !me->votes();
+  auto is_absent =
+      x.starting || x.refuses_clients() || me == nullptr || !me->votes() || another_zone_serves_better(ring, facts);
   x.standing = is_absent ? node_standing::absent : standing_among(ring, without_avoiding(facts.up, facts));
 
   auto fit = fit_members(facts);
@@ -179,10 +193,8 @@ node_condition assess(const ring& ring, const node_facts& facts) {
     auto counted = b.has_primaries()                   ? able_in(ring, b, facts, able)
                    : b.durability == durability::fsync ? fit
                                                        : facts.up;
-    auto lacking = me != nullptr ? count_without_local_quorum(ring, b, me->zone, counted) : 0;
-    auto zone_serves_nothing = lacking == ring.partitions() && b.zones.local_r && b.zones.local_w;
-    serves_a_key = serves_a_key || (!zone_serves_nothing && reaches_a_quorum(ring, b, counted));
-    if (2 * lacking < ring.partitions() && serves_bucket(ring, b, counted))
+    serves_a_key = serves_a_key || reaches_a_quorum(ring, b, counted, facts.self);
+    if (serves_bucket(ring, b, counted, facts.self))
       continue;
     const auto& cure = x.unserved[b.id] =
         b.has_primaries() ? cure_of_bucket(ring, b, facts) : cure_of_faults(ring, facts);

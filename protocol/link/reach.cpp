@@ -85,18 +85,4 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
   return 2 * served > ring.partitions();
 }
 
-uint32_t count_without_local_quorum(const ring& ring, const bucket& bucket, const std::string& zone,
-                                    const std::set<node_id>& up) {
-  if (bucket.sloppy || !(bucket.zones.local_r || bucket.zones.local_w))
-    return 0;
-  uint32_t lacking = 0;
-  for (uint32_t p = 0; p < ring.partitions(); ++p) {
-    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket.n);
-    auto is_remote = [&](node_id x) { return ring.find(x)->zone != zone; };
-    owners.erase(std::remove_if(owners.begin(), owners.end(), is_remote), owners.end());
-    lacking += !owners.empty() && 2 * count_up(owners, up) <= owners.size() ? 1 : 0;
-  }
-  return lacking;
-}
-
 } // namespace crema::protocol

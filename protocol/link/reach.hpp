@@ -18,9 +18,4 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
 bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up,
                    std::optional<node_id> from = std::nullopt);
 
-/// The number of partitions whose owners in this zone have no majority up. 0 unless the bucket has a strict local
-/// quorum.
-uint32_t count_without_local_quorum(const ring& ring, const bucket& bucket, const std::string& zone,
-                                    const std::set<node_id>& up);
-
 } // namespace crema::protocol

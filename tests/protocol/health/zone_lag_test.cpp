@@ -68,6 +68,7 @@ TEST(ZoneHealth, AStrictLocalQuorumDependsOnlyOnTheOwnZone) {
   facts.up = {a, c, d};
   facts.down[b] = "silent";
   EXPECT_EQ(assess(known, facts).why_not_ready(), "no quorum: cannot reach b (silent)");
+  EXPECT_EQ(assess(known, facts).standing, node_standing::absent) << "Sentinel clients go to the west";
   EXPECT_TRUE(needs_all_copies(known, known.buckets[0]));
 }
 
