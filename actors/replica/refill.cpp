@@ -26,14 +26,23 @@ size_t copied_bytes(std::string_view record, fill_stage stage) {
   return record.size() + (!large ? 0 : stage == fill_stage::rest ? std::min(large->bytes, part_bytes) : large->bytes);
 }
 
-/// Estimates the node's tombstones from those of this shard.
-bool waits_for_tombstones(vnode_table& vnodes, const disk_levels& disks) {
-  if (disks.own() < protocol::disk_level::full)
+/// Estimates the node's tombstones from those of this shard. Once a member is fenced, a low disk counts as full, or the
+/// copies would take each byte that is freed. Each vnode still gets a rare turn, because its hints can hold up
+/// collection.
+bool waits_for_tombstones(vnode_table& vnodes, partition_id partition, protocol::disk_state disk) {
+  using protocol::disk_level;
+  constexpr protocol::tunable<uint64_t> reports_per_turn{509, 2, 8};
+  if (disk.level == disk_level::ample)
     return false;
+  if (disk.level != disk_level::exhausted && vnodes.ring().last_fencing() != 0) {
+    if ((vnodes.reports() + uint64_t{partition} * 97) % reports_per_turn() == 0)
+      return false;
+    disk.level = disk_level::full;
+  }
   uint64_t bytes = 0;
   for (const auto& [id, at] : vnodes.all())
     bytes += at.whole() ? at.overdue.bytes : 0; // The others free nothing before they are copied.
-  return protocol::delays_copies(bytes * vnodes.shards(), disks.own_state());
+  return protocol::delays_copies(bytes * vnodes.shards(), disk);
 }
 
 } // namespace
@@ -163,7 +172,7 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
   }
   const auto& ring = vnodes_.ring();
   if (!at->whole() && !ring.owns(env_->self, at->id.partition, ring.find_bucket(at->id.bucket)->n) &&
-      waits_for_tombstones(vnodes_, env_->shared->disks))
+      waits_for_tombstones(vnodes_, at->id.partition, env_->shared->disks.own_state()))
     return std::nullopt;
   if (!at->whole())
     at->state = vnode_state::filling;

@@ -110,7 +110,16 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
   std::set<std::string_view> touched;                                      // By what is not written yet.
   constexpr size_t convergent_bytes_max = size_t{4} << 20;                 // Each of their members takes time.
   size_t convergent_bytes = 0;
+  // A removal waits for this work, so keys that another owner has yet to purge must not use up the turn.
+  constexpr size_t fruitless_max = 16;
+  auto yields = absent_ == protocol::absence::fenced && at.node.rule() == conflict_rule::crdt;
+  auto removed_before = due_entries_removed_;
+  size_t looked = 0;
   for (const auto& g : due_entries) {
+    if (yields && looked++ == fruitless_max && due_entries_removed_ == removed_before && g.due != 0) {
+      commit_.write_now(answer);
+      return fruitless_max;
+    }
     if (convergent_bytes > convergent_bytes_max) {
       others = true;
       break;
