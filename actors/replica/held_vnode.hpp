@@ -47,6 +47,7 @@ struct held_vnode {
   /// A crash of the machine may have taken acknowledged writes. The vnode recovers until it is complete, and is then in
   /// doubt about summaries until it has met all other owners.
   bool after_crash = false;
+  bool had_doubts = false;                  // From an earlier crash, when the last one happened.
   bool changed = true;                      // Since the last report.
   static constexpr uint32_t pasts_rest = 8; // A look at due entries sorts what has just been written.
   bool has_due_entries = false;

@@ -145,7 +145,11 @@ bool read_queue::lacks_summarized(const read& r, std::string_view stored) const 
   auto readable = r.at->node.clock();
   if (const auto* unwritten = commit_.unwritten(r.at->node.id()))
     readable.subtract(*unwritten);
-  return !has_summarized_writes(*env_, {vnodes_.ring(), env_->self, r.at->id, readable, r.at->after_crash}, *excerpt,
+  // The writes behind the summary of a self-contained value reached this disk before that value.
+  auto is_untouched =
+      r.at->recovers() && !r.at->had_doubts && is_untouched_by_crash(*r.at, vnodes_.self(), r.sole_source);
+  auto is_in_doubt = r.at->after_crash && !is_untouched;
+  return !has_summarized_writes(*env_, {vnodes_.ring(), env_->self, r.at->id, readable, is_in_doubt}, *excerpt,
                                 protocol::skim_lww(stored).value_or(protocol::lww_view{}).place().time);
 }
 

@@ -65,7 +65,7 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
       at.after_crash = false;
     } else if (record.self != self_ && at.state == vnode_state::complete && may_lack_what_all_have(at.id)) {
       at.state = vnode_state::catching_up;
-      at.after_crash = true;
+      at.had_doubts = std::exchange(at.after_crash, true);
       at.self_contained = at.node.clock();
     }
     if (record.copying != at.copying || at.state != record.state)

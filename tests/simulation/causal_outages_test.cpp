@@ -125,6 +125,27 @@ TEST(CausalOutages, ALoneOwnerServesNewSessionsAfterACrashOfItsMachine) {
   }
 }
 
+TEST(CausalOutages, ACrashedWitnessVouchesOnlyForTheSummariesOnItsDisk) {
+  outage_world w{conflict_rule::lww};
+  session author, older, newer;
+  w.crash_process(2);
+  w.write_many(author);
+  EXPECT_EQ(w.get(older, 0, "last"), errc::ok);
+  w.run(seconds{2});
+  w.crash_process(0);
+  w.crash_machine(1, 0);
+  w.start(1);
+  w.run(seconds{15});
+  EXPECT_EQ(w.get(newer, 1, "last"), errc::ok);
+  EXPECT_EQ(w.get(newer, 1, "0"), errc::ok);
+  w.start(2);
+  w.run(seconds{15});
+  EXPECT_EQ(w.get(older, 1, "0"), errc::unseen);
+  w.start(0);
+  w.run(seconds{5});
+  EXPECT_EQ(w.get(older, 1, "0"), errc::ok);
+}
+
 TEST(CausalOutages, AVacatingEndsTheDependenciesAndBarsOlderRings) {
   outage_world w{conflict_rule::lww, true};
   session author, reader;

@@ -19,7 +19,7 @@ The class Outages adds absent members, the crash of a machine and the vacating o
 
 C7  A value may store a summary (present members, time) for dependencies that all present owners had before their clocks reached that time.
     Those owners are its witnesses. Any other owner serves the reader only with all that a witness reported from that time on. A witness
-    that has crashed must first meet another witness.
+    that has crashed must first meet another witness, except for the sessions of C8.
 C8  After a crash, and until it has met another owner, a replica takes writes. It serves a session that has seen nothing but its
     self-contained versions: those from its disk, and those written by such sessions. It also serves a version newer than the session.
 V5  A session carries the last vacating that it has seen, and a node with an older ring neither serves it nor gets newer values.
@@ -350,9 +350,10 @@ class Outages:
                 self.acknowledge(other, version)
         self.learn(client, at, version)
 
-    def vouches(self, at, key, present, time):
+    def vouches(self, client, at, key, present, time):
         node = self.nodes[at]
-        if self.without == "C7" or at in present and (not node.has_crashed or self.without == "C7-doubt"):
+        is_in_doubt = node.has_crashed and (node.contained is None or client.source != at)
+        if self.without == "C7" or at in present and (not is_in_doubt or self.without == "C7-doubt"):
             return True
         reports = [node.reports[n] for n in self.owners(at, key) if n in present and n in node.reports]
         return any((at in present or told >= time) and key in had and had[key] <= set(node.log) for told, had in reports)
@@ -362,7 +363,7 @@ class Outages:
         has = max((v for v in node.log if v[2] == key), default=(0,))
         if any(v[2] == key and v > has for v in client.token):
             return
-        if not all(time <= has[0] or self.vouches(at, key, present, time) for present, time in client.summaries):
+        if not all(time <= has[0] or self.vouches(client, at, key, present, time) for present, time in client.summaries):
             return
         if node.contained is not None and client.source not in ("any", at) and has[0] <= client.highest and self.without != "C8":
             return
