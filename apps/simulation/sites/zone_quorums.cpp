@@ -25,6 +25,9 @@ bool is_local_under(const world::ownership& x, quorum_of q) {
          (level == level_kind::bucket_default && (q.reads ? x.numbers.zones.local_r : x.numbers.zones.local_w));
 }
 
+/// A read goes on to remote owners if the local ones are behind its session.
+bool may_leave_zone(quorum_of q) { return q.reads && q.op.in_session; }
+
 /// Empty if the quorum may not have been local, or the coordinator's zone changed or had no owner.
 std::string zone_of_quorum(const key_model& k, quorum_of q) {
   std::string zone;
@@ -49,6 +52,8 @@ uint32_t least_owners(const protocol::quorum_level& level, uint32_t n, uint32_t 
 }
 
 bool meet_in_zone(const evidence& e, const key_model& k, quorum_of earlier, quorum_of later) {
+  if (may_leave_zone(earlier) || may_leave_zone(later))
+    return false;
   auto zone = zone_of_quorum(k, earlier);
   auto is_local = [](const world::ownership& x) { return x.numbers.zones.local_r && x.numbers.zones.local_w; };
   auto from = earlier.op.invoked, to = later.op.completed;
@@ -62,7 +67,7 @@ bool defaults_meet(const evidence& e, const key_model& k, const operation& write
   };
   auto overlaps = [&](const world::ownership& x) { return quorums_overlap(e.bucket(k.bucket), x.numbers); };
   return holds_throughout(k, write.invoked, read.completed, overlaps) &&
-         (is_global({write, false}) || is_global({read, true}));
+         ((is_global({write, false}) && !may_leave_zone({read, true})) || is_global({read, true}));
 }
 
 } // namespace crema::simulation

@@ -24,7 +24,7 @@ void world::impl::note_ring(protocol::ring ring) {
   if (!rings.empty() && ring.epoch <= rings.back().ring->epoch)
     return;
   note_roles(ring);
-  if (auto fault = ring.uses_sites() ? fault_of_table(ring) : ""; !fault.empty())
+  if (auto fault = cluster.vacate_after.count() != 0 ? fault_of_table(ring) : ""; !fault.empty())
     report({"every zone has its copies", fault, now()});
   rings.push_back({std::make_shared<const protocol::ring>(std::move(ring)), now()});
 }
