@@ -25,13 +25,16 @@ protocol::vacating_outlook outlook_of(ring_manager_state& st) {
   auto is_fit = shared->condition.fault().why.empty() && !shared->leases.leaves(st.env->self);
   protocol::vacating_facts facts{protocol::vacate_after(st.ring(), st.env->config.vacate_after),
                                  st.vacating.watch->update(st.ring(), is_fit, st.now())};
-  const auto& members = st.ring().members;
-  if ((facts.after.count() == 0 || facts.seen.absent_for.empty()) &&
-      std::none_of(members.begin(), members.end(), [](const auto& m) { return m.is_vacated(); }))
-    return {};
-  facts.room = room_for_copies(st);
-  facts.too_old = too_old_for_settings(st, first_with_sites, "vacating needs");
-  facts.plan = given_to_force(st).plan;
+  auto may_move = [&facts](const protocol::member& m) {
+    return m.is_vacated() ? facts.seen.fit_for.count(m.id) > 0
+                          : facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0;
+  };
+  if (std::any_of(st.ring().members.begin(), st.ring().members.end(),
+                  may_move)) { // The sizes take a pass over the ring.
+    facts.room = room_for_copies(st);
+    facts.too_old = too_old_for_settings(st, first_with_sites, "vacating needs");
+    facts.plan = given_to_force(st).plan;
+  }
   return protocol::plan_vacating(st.ring(), facts);
 }
 
