@@ -16,6 +16,7 @@ class space_fault final : public fault {
 public:
   using fault::fault;
 
+  void begin() override { stall_removal(150); }
   void strike() override {
     auto level = static_cast<disk_level>(s_.random.below(5) == 0 ? s_.random.below(2) : s_.random.between(2, 3));
     if (!s_.random.one_in(3))
@@ -34,6 +35,14 @@ public:
   }
 
 private:
+  /// Keeps one disk exhausted after a node has died for good, so that its removal has to fence it.
+  void stall_removal(int ticks_left) {
+    if (s_.dead)
+      s_.w.set_disk_level(*s_.dead == 0 ? 1 : 0, --ticks_left > 0 ? disk_level::exhausted : disk_level::ample);
+    if (ticks_left > 0)
+      s_.after_unless_over(std::chrono::milliseconds{100}, [this, ticks_left] { stall_removal(ticks_left); });
+  }
+
   void set_soon(size_t n, disk_level level) {
     s_.after_unless_over(std::chrono::milliseconds{s_.random.below(2000)},
                          [this, n, level] { s_.w.set_disk_level(n, level); });
