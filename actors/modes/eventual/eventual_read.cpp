@@ -15,7 +15,7 @@ using protocol::planted;
 void eventual_operation::start_read() {
   auto n = static_cast<uint32_t>(owners_);
   // Only the first try refuses: later N has become smaller, and all are asked.
-  if (!get_ && (!request.read.resolve(n, 1) || !request.read_owners.resolve(n, 0)))
+  if (!get_ && !looks_for_dot_source_ && (!request.read.resolve(n, 1) || !request.read_owners.resolve(n, 0)))
     return context_.refuse(*this, errc::no_quorum, fmt::format("R or PR is more than N {}", n));
   auto [required, of_owners, zone] = demand_on(nodes_, false);
   stays_in_zone_ = zone.stays;

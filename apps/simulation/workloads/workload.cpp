@@ -464,7 +464,7 @@ void workload::write_through(const std::vector<size_t>& nodes, const std::string
       r.value = impl_->fresh_value(c);
       r.write = r.write_owners = {};
       r.read_first = b.is_convergent();
-      if (r.read_first || b.n < 3) // A causal write may read too, and the drawn R can be 3.
+      if (r.read_first)
         r.read = r.read_owners = {};
       c.connection.use(node);
       impl_->send(
