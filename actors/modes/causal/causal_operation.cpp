@@ -213,6 +213,7 @@ void causal_operation::on_deadline() {
     return finish_write();
   if (!writing() && (pause_ > 0 || !behind_.empty())) // Those who were behind may be gone by now.
     return reply_unseen();
+  met_incomplete_ = false; // No time is left for a blind read.
   eventual_operation::on_deadline();
   if (written_) // By those who had it.
     finish_write();
