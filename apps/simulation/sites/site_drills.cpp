@@ -4,6 +4,7 @@
 #include "apps/simulation/sites/site_faults.hpp"
 #include "apps/simulation/sites/site_settings.hpp"
 #include "apps/simulation/world/message_kinds.hpp"
+#include "protocol/modes/strong/primary/snapshots.hpp"
 
 #include <fmt/format.h>
 
@@ -16,8 +17,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-void expect_soon(world& w, const char* checker, const std::function<bool()>& holds) {
-  constexpr seconds time_max{90};
+void expect_soon(world& w, const char* checker, const std::function<bool()>& holds, seconds time_max = seconds{90}) {
   if (w.run_until(holds, time_max) && !holds())
     w.report({checker, fmt::format("not after {} s, in epoch {}", time_max.count(), w.newest_ring().epoch), w.now()});
 }
@@ -156,13 +156,15 @@ private:
 void run_site_drill(world& w, site_clients& clients, random_stream random) { site_drill{w, clients, random}.run(); }
 
 void check_primary_zones(world& w) {
-  expect_soon(w, "primaries are in their zone", [&w] {
+  auto are_in_zone = [&w] {
     const auto& ring = w.newest_ring();
     return std::all_of(ring.roles.begin(), ring.roles.end(), [&ring](const auto& x) {
       auto is_there = [&](node_id id) { return ring.find(id)->zone == ring.find_bucket(x.first.bucket)->primary_zone; };
       return is_there(x.second.primary) || std::none_of(x.second.in_sync.begin(), x.second.in_sync.end(), is_there);
     });
-  });
+  };
+  // An abandoned snapshot keeps its primary in place until it expires.
+  expect_soon(w, "primaries are in their zone", are_in_zone, 2 * protocol::strong::snapshots::listing_idle_max);
 }
 
 } // namespace crema::simulation
