@@ -272,8 +272,7 @@ class World:
         rest = [m for m in self.names if m not in kept and m not in self.gone and (m not in old.members or self.rng.random() < .3)]
         if n - len(kept) > len(rest): return None
         members = "".join(sorted(kept + self.rng.sample(rest, n - len(kept))))
-        if (members, r, w) == old[1:4]: return None
-        if n == 6 and sum(map(zone, members)) != 3:
+        if (members, r, w) == old[1:4] or (n == 6 and sum(map(zone, members)) != 3):
             return None
         vacated = "".join(m for m in old.members if m not in members)
         return Set(before.plan if before and self.without == "R3-replan" else number, members, r, w, vacated)
@@ -352,7 +351,8 @@ class World:
 
 def run(seed, case="3,2,2", without=None):
     world = World(seed, case, without)
-    for _ in range(1800 if case.startswith("6") else 600): world.step()
+    for _ in range(1800 if case.startswith("6") else 600):
+        world.step()
     gone = world.taken - set().union(*(n.dots for n in world.nodes.values()))
     assert not gone, f"{sorted(gone)[:3]} are nowhere any more"
     return world
