@@ -1,4 +1,5 @@
 // The steps of a change after its plan (topology_plan.hpp).
+#include "protocol/planted.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_plan.hpp"
@@ -61,7 +62,7 @@ or_refused<ring> settle_change(const ring& now) {
   after.job.reset();
   after.members.clear();
   for (const auto& m : now.members) {
-    if (!m.departs())
+    if (!m.departs() && !(planted(bug::vacated_counts_as_gone) && m.is_vacated()))
       after.members.push_back(m);
     else
       after.removed.push_back({m.id, m.name, m.directory});

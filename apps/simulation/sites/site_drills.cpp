@@ -47,7 +47,7 @@ public:
 
 private:
   void advance(sim_time by) { w_.run_until(w_.now() + by); }
-  size_t any_node() { return random_.below(w_.members().size()); }
+  size_t any_node() { return w_.index_of(ring().members[random_.below(ring().members.size())].id); }
   const protocol::ring& ring() const { return w_.newest_ring(); }
 
   void bring_back() {
