@@ -4,7 +4,6 @@
 #include "apps/simulation/sites/site_faults.hpp"
 #include "apps/simulation/sites/site_settings.hpp"
 #include "apps/simulation/world/message_kinds.hpp"
-#include "protocol/modes/strong/primary/snapshots.hpp"
 
 #include <fmt/format.h>
 
@@ -164,7 +163,7 @@ void check_primary_zones(world& w) {
     });
   };
   // An abandoned snapshot keeps its primary in place until it expires.
-  expect_soon(w, "primaries are in their zone", are_in_zone, 2 * protocol::strong::snapshots::listing_idle_max);
+  expect_soon(w, "primaries are in their zone", are_in_zone, std::chrono::minutes{10});
 }
 
 } // namespace crema::simulation

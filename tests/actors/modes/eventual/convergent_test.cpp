@@ -106,6 +106,8 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
   }
   client_reply reply_of(size_t at) {
     deliver();
+    for (int i = 0; i < 100 && owners[at].port.replies.empty(); ++i) // A large write is planned in slices.
+      deliver();
     return std::exchange(owners[at].port.replies, {}).at(0);
   }
   int64_t run(size_t at, const command& args) {
