@@ -1,5 +1,5 @@
-// What a vnode can promise to a causal session beyond the dots of its clock (docs/internals/causal.md, "Absent owners"
-// and "After a crash").
+// Checks whether a vnode may serve a causal session where its clock alone cannot tell
+// (docs/internals/causal.md, "Absent owners" and "After a crash").
 #pragma once
 
 #include "actors/node_env.hpp"

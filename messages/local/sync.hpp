@@ -47,7 +47,7 @@ struct shard_report {
   size_t shard = 0;
   std::vector<std::pair<protocol::vnode_note, protocol::vnode_facts>> changed;
   std::vector<vnode_id> gone;
-  timestamp latest = 0;    ///< What the shard gives from now on is later.
+  timestamp latest = 0;    ///< The shard assigns only timestamps above this one from now on.
   bool has_doubts = false; ///< A vnode has held_vnode::after_crash.
 };
 

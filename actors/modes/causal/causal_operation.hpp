@@ -61,12 +61,12 @@ private:
 
   causal_requests::session_counts& sessions_;
   protocol::past wanted_; // What the session has seen of the key.
-  protocol::past past_;   // What the session had seen. A write takes this along, and the next two.
+  protocol::past past_;   // The session's dependencies. A write stores them, joined with `read_` and `shown_`.
   std::string read_;      // client_reply::past
   protocol::past shown_;  // client_reply::shown
   timestamp latest_ = 0;
   protocol::read_mark mark_;
-  protocol::session_marks marks_; // Of the session, with the answers so far.
+  protocol::session_marks marks_; // The session's marks, updated by each answer.
   bool awaits_ring_ = false;
   bool met_incomplete_ = false; // Such an owner may be recovering from a crash.
   bool reads_blind_ = false;    // The write needs nothing that the session has seen from its read.

@@ -1,4 +1,4 @@
-// What rings must show about zones and absent members. These checks share no code with the product's plans.
+// Checks each ring's zone placement and vacated members. These checks share no code with the product's plans.
 #pragma once
 
 #include "protocol/ring/ring.hpp"

@@ -1,4 +1,4 @@
-// What local quorums promise: two of them meet if their coordinators are in one zone.
+// The guarantee of local quorums: two of them overlap if their coordinators are in one zone.
 #pragma once
 
 #include "apps/simulation/checkers/model.hpp"

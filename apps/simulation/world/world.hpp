@@ -265,9 +265,9 @@ public:
   /// had it since the beginning of time, the last ones of one that was dropped have it for ever.
   struct ownership {
     sim_time since{};
-    std::vector<size_t> owners;       ///< Who is read.
-    std::vector<size_t> others;       ///< Of whom writes need a quorum too.
-    protocol::quorums numbers{};      ///< The bucket's, for those who are read.
+    std::vector<size_t> owners;       ///< The current owners, which serve reads.
+    std::vector<size_t> others;       ///< The next or former owners. Writes need their quorum too.
+    protocol::quorums numbers{};      ///< N, R and W for the current owners.
     std::vector<std::string> zones{}; ///< By node, if the bucket has n_per_zone.
     bool has_vacated = false;         ///< One of `owners` is vacated.
   };
