@@ -387,7 +387,7 @@ void add_config_commands(command_table& table) {
     {"config|rewrite", 2, admin | noscript | any_time | at_exec | for_operators, {}, config_rewrite, "2.8.0",
      "Always fails: edit the configuration file instead", tip::on_all_nodes},
     {"config|set", -4, admin | noscript | any_time | has_secrets | at_exec | for_operators, {}, config_set, "2.0.0",
-     "Change settings until the node stops: name value [name value ...]", tip::on_all_nodes},
+     "Change settings of the node or the cluster: name value [name value ...]", tip::on_all_nodes},
   });
   // clang-format on
 }
