@@ -187,7 +187,28 @@ namespace crema::protocol {
   BUG(token_without_vacating) \
   BUG(one_view_vacates) \
   BUG(site_is_vacated) \
-  BUG(vacating_not_replanned)
+  BUG(vacating_not_replanned) \
+  BUG(withdraws_after_decision) \
+  BUG(paused_home_keeps_locks) \
+  BUG(primaries_follow_clients) \
+  BUG(lock_not_upgraded) \
+  BUG(shared_locks_forgotten) \
+  BUG(one_reply_per_group) \
+  BUG(group_replies_early) \
+  BUG(given_up_member_commits) \
+  BUG(retry_follows_hint) \
+  BUG(round_position_not_fixed) \
+  BUG(round_position_uncommitted) \
+  BUG(round_without_lease) \
+  BUG(round_without_permit) \
+  BUG(round_reads_partial_copy) \
+  BUG(round_reads_newer_key) \
+  BUG(round_ignores_removal) \
+  BUG(removals_forgotten) \
+  BUG(resolution_stamped_early) \
+  BUG(round_reads_prepared_key) \
+  BUG(round_checks_prepares_late) \
+  BUG(round_keeps_answers)
 // clang-format on
 
 #define CREMA_BUG_ENUMERATOR(name) name,
