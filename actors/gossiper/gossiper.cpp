@@ -218,7 +218,7 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
                              {h.stored, h.disk_free},
                              st.relays->reached_by(h.from),
                              h.version >= heartbeat::first_with_id_ranges ? h.reaches : std::vector<node_id>{},
-                             !h.drained && h.unfit.empty()});
+                             protocol::fitness_of(!h.unfit.empty(), h.drained)});
   st.env->shared.write().condition.set_incidents(h.from, h.incidents);
   auto is_slow = st.paces->is_used_last(h.from);
   if (std::tie(p.drained, p.release, p.unfit, p.is_slow) != std::tie(h.drained, h.release, h.unfit, is_slow)) {

@@ -388,7 +388,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto& s = self->state;
         s.state.progress[x.node] = x.what;
         s.measured.usage[x.node] = x.usage;
-        s.vacating.watch->on_heartbeat(x.node, x.reaches, x.is_fit, s.now());
+        s.vacating.watch->on_heartbeat(x.node, x.reaches, x.state, s.now());
         s.discovery.peer_epochs[x.node] = x.epoch;
         if (auto peer = s.peers.find(x.node); peer != s.peers.end()) {
           auto collects = peer->second.version >= first_with_one_proposer && !s.env->shared->leases.leaves(x.node);

@@ -22,9 +22,9 @@ std::map<node_id, uint64_t> room_for_copies(const ring_manager_state& st) {
 
 protocol::vacating_outlook outlook_of(ring_manager_state& st) {
   const auto& shared = st.env->shared;
-  auto is_fit = shared->condition.fault().why.empty() && !shared->leases.leaves(st.env->self);
+  auto own = protocol::fitness_of(!shared->condition.fault().why.empty(), shared->leases.leaves(st.env->self));
   protocol::vacating_facts facts{protocol::vacate_after(st.ring(), st.env->config.vacate_after),
-                                 st.vacating.watch->update(st.ring(), is_fit, st.now())};
+                                 st.vacating.watch->update(st.ring(), own, st.now())};
   auto may_move = [&facts](const protocol::member& m) {
     return m.is_vacated() ? facts.seen.fit_for.count(m.id) > 0
                           : facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0;

@@ -3,6 +3,7 @@
 
 #include "messages/client.hpp"
 #include "protocol/ring/ring.hpp"
+#include "protocol/topology/absence_watch.hpp"
 #include "protocol/topology/topology_costs.hpp"
 #include "protocol/topology/topology_progress.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -55,7 +56,7 @@ struct peer_progress {
   protocol::node_usage usage;
   size_t reached = 0;             ///< The number of its peers that it hears.
   std::vector<node_id> reaches{}; ///< Those peers, from protocol::to_id_ranges().
-  bool is_fit = true;             ///< It is neither unfit nor drained.
+  protocol::fitness state = protocol::fitness::fit;
 };
 
 /// Ring manager -> gossiper: of this node's disk.

@@ -19,10 +19,12 @@ size_t moved(const ring_table& from, const ring_table& to) {
   return count;
 }
 
-const member* ring::find(node_id id) const {
+const member* member_with_id(const std::vector<member>& members, node_id id) {
   auto i = std::lower_bound(members.begin(), members.end(), id, [](const member& m, node_id x) { return m.id < x; });
   return i != members.end() && i->id == id ? &*i : nullptr;
 }
+
+const member* ring::find(node_id id) const { return member_with_id(members, id); }
 
 const member* ring::find(std::string_view name) const {
   auto i = std::find_if(members.begin(), members.end(), [name](const member& m) { return m.name == name; });
@@ -58,6 +60,11 @@ std::vector<node_id> ring::owners_of(partition_id partition, uint32_t n) const {
 
 bool ring::owns(node_id node, partition_id partition, uint32_t n) const {
   return is_first_of(owners, partition, n, node);
+}
+
+bool ring::is_vacated(node_id id) const {
+  const auto* m = find(id);
+  return m != nullptr && m->is_vacated();
 }
 
 bool ring::is_fenced(node_id id) const {

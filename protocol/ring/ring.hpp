@@ -56,6 +56,9 @@ struct member {
   friend bool operator!=(const member& a, const member& b) { return !(a == b); }
 };
 
+/// Null if there is none. @pre `members` are sorted by id.
+const member* member_with_id(const std::vector<member>& members, node_id id);
+
 /// Was a member, and never is again with the data that it had then.
 struct former_member {
   node_id id{};
@@ -173,6 +176,7 @@ struct ring {
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }
   const member* find(node_id id) const;
   const member* find(std::string_view name) const;
+  bool is_vacated(node_id id) const;
   bool is_fenced(node_id id) const;
   /// The epoch in which a present member was last fenced. 0: none is.
   uint64_t last_fencing() const;

@@ -7,11 +7,6 @@ namespace crema::protocol {
 
 namespace {
 
-const member* member_with_id(const std::vector<member>& members, node_id id) {
-  auto found = std::partition_point(members.begin(), members.end(), [id](const member& m) { return m.id < id; });
-  return found != members.end() && found->id == id ? &*found : nullptr;
-}
-
 uint32_t sum_over_zones(const counts_by_zone& copies) {
   uint32_t sum = 0;
   for (const auto& [zone, count] : copies)

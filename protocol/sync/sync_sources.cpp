@@ -30,7 +30,7 @@ std::vector<node_id> sync_planner::nearest_first(const own_vnode& v, std::vector
     return sources;
   auto place = [&](node_id node) {
     auto rank = distances_.rank(node);
-    return std::pair{beyond_rank && rank <= *beyond_rank, rank};
+    return std::tuple{ring_->is_vacated(node), beyond_rank && rank <= *beyond_rank, rank};
   };
   auto is_before = [&](node_id a, node_id b) { return place(a) < place(b); };
   std::stable_sort(sources.begin(), sources.end(), is_before);
@@ -44,7 +44,11 @@ std::vector<node_id> sync_planner::nearest_first(const own_vnode& v, std::vector
   return sources;
 }
 
+/// A vacated member with a hung disk is still linked, and would never send its pages.
 void sync_planner::plan_refill(const own_vnode& v, std::vector<node_id> sources, bool behind, sync_plan& out) const {
+  auto is_vacated = [this](node_id x) { return ring_->is_vacated(x); };
+  if (!std::all_of(sources.begin(), sources.end(), is_vacated))
+    sources.erase(std::remove_if(sources.begin(), sources.end(), is_vacated), sources.end());
   if (auto ordered = nearest_first(v, std::move(sources), std::nullopt); !ordered.empty())
     out.refills.push_back({v.note.id, ordered.front(), behind});
 }

@@ -35,22 +35,26 @@ void absence_watch::on_epoch(const ring& before, const ring& after) {
     }
 }
 
-const attendance& absence_watch::update(const ring& known, bool is_fit, time now) {
+const attendance& absence_watch::update(const ring& known, fitness own, time now) {
   constexpr std::chrono::seconds pause_max{4}; // Beyond it, this process has stood still.
   auto passed = now - std::exchange(updated_, now);
   auto before = std::exchange(seen_, {});
-  std::map<node_id, bool> heard{{self_, is_fit}};
+  std::map<node_id, fitness> heard{{self_, own}};
   std::set<node_id> present{self_};
   for (const auto& [node, x] : heartbeats_) {
     if (now - x.at > silence_max_)
       continue;
-    heard[node] = x.is_fit;
+    heard[node] = x.state;
     present.insert(node);
     if (!planted(bug::one_view_vacates))
       for (auto reached : from_id_ranges(x.reaches))
         present.insert(reached);
   }
-  auto has_majority = cure_of_minority(known, [&heard](node_id x) { return heard.count(x) > 0; }).empty();
+  for (auto [node, state] : heard)
+    if (state == fitness::unfit)
+      present.erase(node);
+  auto can_vote = [&](node_id x) { return heard.count(x) > 0 && present.count(x) > 0; };
+  auto has_majority = cure_of_minority(known, can_vote).empty();
   seen_.outage = has_majority ? outage_of_zone(known, present) : "this node reaches no majority";
   auto extended = [passed, pause_max](const std::map<node_id, time>& times, node_id node) {
     auto found = times.find(node);
@@ -60,7 +64,7 @@ const attendance& absence_watch::update(const ring& known, bool is_fit, time now
     if (present.count(m.id) == 0)
       seen_.absent_for[m.id] =
           seen_.outage.empty() && before.outage.empty() ? extended(before.absent_for, m.id) : time{};
-    else if (heard[m.id])
+    else if (heard.count(m.id) > 0 && heard[m.id] == fitness::fit)
       seen_.fit_for[m.id] = extended(before.fit_for, m.id);
   return seen_;
 }

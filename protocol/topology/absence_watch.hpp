@@ -1,7 +1,8 @@
 // For how long each member has been absent, or back and fit, as one node sees it (docs/internals/sites.md). A member
-// is absent while neither this node nor any peer that it hears has contact with it.
+// is absent while neither this node nor any peer that it hears has contact with it, or while it reports that it is
+// unfit.
 //
-// Invariant: absence accrues only while this node runs, hears a majority of the voters, and sees no outage of a zone.
+// Invariant: absence accrues only while this node runs, hears a majority of fit voters, and sees no outage of a zone.
 #pragma once
 
 #include "protocol/ring/ring.hpp"
@@ -12,11 +13,20 @@
 
 namespace crema::protocol {
 
+enum class fitness : uint8_t {
+  fit,
+  drained, ///< The member keeps its places, and gets no more.
+  unfit,   ///< The member has a fault of its own, such as a hung disk, and counts as absent.
+};
+
+constexpr fitness fitness_of(bool has_fault, bool is_drained) {
+  return has_fault ? fitness::unfit : is_drained ? fitness::drained : fitness::fit;
+}
+
 struct attendance {
   std::map<node_id, std::chrono::nanoseconds> absent_for;
-  std::map<node_id, std::chrono::nanoseconds>
-      fit_for;          ///< The members that this node hears, unless they are unfit or drained.
-  std::string outage{}; ///< The reason why no absence accrues. Empty: it does.
+  std::map<node_id, std::chrono::nanoseconds> fit_for; ///< Only members that this node hears itself.
+  std::string outage{};                                ///< The reason why no absence accrues. Empty: it does.
 };
 
 class absence_watch {
@@ -27,19 +37,19 @@ public:
   absence_watch(node_id self, time silence_max) : self_(self), silence_max_(silence_max) {}
 
   /// @param reaches the members that the peer hears, from to_id_ranges().
-  void on_heartbeat(node_id from, std::vector<node_id> reaches, bool is_fit, time now) {
-    heartbeats_[from] = {std::move(reaches), is_fit, now};
+  void on_heartbeat(node_id from, std::vector<node_id> reaches, fitness state, time now) {
+    heartbeats_[from] = {std::move(reaches), state, now};
   }
   void on_unlinked(node_id peer) { heartbeats_.erase(peer); }
   /// Restarts the times of the members whose state or data directory has changed, as after a `cancel`.
   void on_epoch(const ring& before, const ring& after);
   /// To be called about once a second.
-  const attendance& update(const ring& known, bool is_fit, time now);
+  const attendance& update(const ring& known, fitness own, time now);
 
 private:
   struct report {
     std::vector<node_id> reaches;
-    bool is_fit = false;
+    fitness state = fitness::fit;
     time at{};
   };
 

@@ -23,10 +23,10 @@ struct cluster {
       clock += seconds{1};
       for (const auto& m : now.members)
         if (down.count(to_index(m.id)) == 0) {
-          watch.on_heartbeat(m.id, to_id_ranges(heard_by_peers), true, clock);
+          watch.on_heartbeat(m.id, to_id_ranges(heard_by_peers), states[to_index(m.id)], clock);
           facts.plan.state.progress[m.id].epoch = now.epoch;
         }
-      facts.seen = watch.update(now, true, clock);
+      facts.seen = watch.update(now, fitness::fit, clock);
       outlook = plan_vacating(now, facts);
       if (outlook.step) {
         adopt(outlook.step->next);
@@ -70,6 +70,7 @@ struct cluster {
   absence_watch watch{node_id{0}, seconds{0}};
   seconds clock{};
   std::set<uint32_t> down;
+  std::map<uint32_t, fitness> states;
   std::vector<node_id> heard_by_peers;
 };
 
@@ -94,6 +95,26 @@ TEST(Vacating, WaitsWhileAPeerHearsTheMember) {
   c.down = {4};
   c.heard_by_peers = {node_id{4}};
   EXPECT_FALSE(c.pass(20));
+}
+
+TEST(Vacating, TreatsAnUnfitMemberAsAbsentButNotADrainedOne) {
+  cluster c{5};
+  c.heard_by_peers = {node_id{4}};
+  c.states[4] = fitness::drained;
+  EXPECT_FALSE(c.pass(20));
+  c.states[4] = fitness::unfit;
+  ASSERT_TRUE(c.pass(7));
+  c.finish();
+  EXPECT_EQ(c.places_of(4), 0U);
+  EXPECT_FALSE(c.pass(20));
+  c.states[4] = fitness::fit;
+  EXPECT_TRUE(c.pass(7));
+}
+
+TEST(Vacating, NeedsAMajorityThatIsFit) {
+  cluster c{5};
+  c.states[2] = c.states[3] = fitness::unfit;
+  c.expect_guard(4, "no majority");
 }
 
 TEST(Vacating, CountsAnewAfterAnOutageAPauseOrACancel) {
