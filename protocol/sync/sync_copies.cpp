@@ -226,24 +226,26 @@ bool sync_planner::may_be_missed(const std::vector<node_id>& here, size_t away, 
   return lost > 0 && w - lost <= away;
 }
 
-/// Do so many know a node's directory that none can have known another one?
+/// True if a majority remembers the node's present directory, and nobody another one. Vacated members can only object.
 bool sync_planner::is_new_member(node_id node) const {
   auto own = known_by(node).own;
-  size_t met = 0;
+  size_t met = 0, witnesses = 0;
   for (const auto& m : ring_->members) {
+    witnesses += m.is_vacated() ? 0 : 1;
     const auto& first = known_by(m.id).first;
     auto known = first.find(node);
     if (known == first.end())
       continue;
     if (known->second != own)
       return false;
-    ++met;
+    met += m.is_vacated() ? 0 : 1;
   }
-  return own != 0 && met > ring_->members.size() / 2;
+  return own != 0 && met > witnesses / 2;
 }
 
 /// The directory of the first member, while all have the ones that they began with. The disk that was lost last is
-/// remembered by somebody, unless he has left.
+/// remembered by some member, unless that has left. It may be a vacated one, so those count: a wrong result refuses
+/// valid tokens, but 0 only skips a check.
 uint64_t sync_planner::founding() const {
   if (!ring_->removed.empty())
     return 0;

@@ -180,6 +180,21 @@ std::string why_zones_lack_copies(const topology_draft& draft, const ring_table&
   return {};
 }
 
+/// A leaving member votes and is waited for, so an absent one would stall the change and could cost the majority.
+std::string why_vacated_cannot_leave(const ring& now, const topology_draft& draft, const topology_state& state) {
+  for (const auto& m : draft.members) {
+    auto told = state.progress.find(m.id);
+    auto is_back =
+        state.directories.count(m.id) > 0 && told != state.progress.end() && told->second.epoch >= now.last_vacating;
+    if (m.state == member_state::leaving && now.is_vacated(m.id) && !is_back)
+      return m.name +
+             " is vacated and absent, so it cannot hand over its writes (allowed: after its return; if it is gone for "
+             "good, the plan `remove " +
+             m.name + "` or `replace " + m.name + " NEW_NODE gone`)";
+  }
+  return {};
+}
+
 /// Rule R5. Who is gone by now reads nothing from anybody, and nobody from it.
 std::string why_not_to_follow(const ring& now, const topology_draft& draft, const topology_state& state) {
   auto with_gone = now;
@@ -206,6 +221,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   if (auto* no = std::get_if<refused>(&drafted))
     return *no;
   const auto& draft = std::get<topology_draft>(drafted);
+  if (auto why = why_vacated_cannot_leave(now, draft, given.state); !why.empty())
+    return refused{why};
   if (auto why = why_not_to_follow(now, draft, given.state); !why.empty())
     return refused{why};
 

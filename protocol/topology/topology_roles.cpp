@@ -177,12 +177,28 @@ void keep_roles_of_members(ring& next) {
       x.in_sync = {x.primary = next.owners[vnode.partition].front()};
 }
 
+bool is_being_vacated(const ring& now, node_id node) {
+  auto has_it = [node](const auto& row) { return std::find(row.begin(), row.end(), node) != row.end(); };
+  return now.joint() && now.is_vacated(node) && std::any_of(now.owners.begin(), now.owners.end(), has_it);
+}
+
 bool roles_complete(const ring& now) {
+  auto is_vacating = std::any_of(now.members.begin(), now.members.end(),
+                                 [&now](const member& m) { return is_being_vacated(now, m.id); });
   auto complete = true;
   for_each_strong(now, [&](vnode_id vnode) {
     auto x = now.roles.find(vnode);
-    for (auto node : owners_to_be(now, vnode))
-      complete = complete && x != now.roles.end() && x->second.in_sync.count(node) > 0;
+    complete = complete && x != now.roles.end();
+    if (!complete)
+      return;
+    const auto& in_sync = x->second.in_sync;
+    auto next = owners_to_be(now, vnode);
+    auto stays = [&next](node_id node) { return std::find(next.begin(), next.end(), node) != next.end(); };
+    auto only_gains = is_vacating && !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
+    complete = std::all_of(next.begin(), next.end(), [&](node_id node) {
+      return in_sync.count(node) > 0 ||
+             (only_gains && now.owns(node, vnode.partition, now.find_bucket(vnode.bucket)->n));
+    });
   });
   return complete;
 }

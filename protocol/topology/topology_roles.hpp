@@ -38,7 +38,11 @@ bool has_role(const ring& now, node_id node);
 /// Only owners that are left keep a role, whatever it was.
 void keep_roles_of_members(ring& next);
 
-/// Are all that are to own partitions in sync with them, while joint?
+/// True for a vacated member whose places are still being copied.
+bool is_being_vacated(const ring& now, node_id node);
+
+/// True if the next owners of a joint change are in sync. A vacating does not wait for present owners, which may be
+/// down too, unless the partition would lose a replica that is in sync.
 bool roles_complete(const ring& now);
 /// Has nobody a role who is not an owner?
 bool roles_settled(const ring& now);

@@ -6,6 +6,7 @@
 #include "protocol/ring/zone_overlap.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_growth.hpp"
+#include "protocol/topology/topology_roles.hpp"
 #include "protocol/topology/vacant_places.hpp"
 
 #include <algorithm>
@@ -58,6 +59,14 @@ private:
   }
 
   void note_vacated(const member& m) {
+    if (is_absent(m.id) && is_being_vacated(now_, m.id))
+      for (const auto& b : now_.buckets)
+        if (auto why = obstacle_in_bucket(now_, b); !why.empty()) {
+          out_.notes[m.id] =
+              "is being vacated, but bucket " + b.name + why + ": start the absent members, or remove them";
+          out_.is_blocked = true;
+          return;
+        }
     auto fit = facts_.seen.fit_for.find(m.id);
     if (fit == facts_.seen.fit_for.end())
       out_.notes[m.id] = "is vacated, and gets a share again once it is up and fit";

@@ -27,7 +27,7 @@ struct vacating_outlook {
   std::optional<topology_step> step;
   /// For each absent or vacated member: the time left, or the guard that holds.
   std::map<node_id, std::string> notes;
-  bool is_blocked = false; ///< A member is due to be vacated, and a guard prevents it.
+  bool is_blocked = false; ///< A member is due to be vacated, and a guard or a further absence prevents it.
 };
 
 /// Invariant: a step keeps every member with its data directory, and every bucket with its numbers.

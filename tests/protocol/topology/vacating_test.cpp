@@ -174,6 +174,42 @@ TEST(Vacating, PlansAgainAfterASecondDeath) {
   EXPECT_EQ(c.places_of(3) + c.places_of(4), 0U);
 }
 
+TEST(Vacating, ReportsASecondDeathThatStallsIt) {
+  cluster c{5};
+  c.down = {4};
+  ASSERT_TRUE(c.pass(7));
+  c.down = {3};
+  c.expect_guard(4, "is being vacated, but bucket default has too few owners up");
+  EXPECT_TRUE(c.outlook.is_blocked);
+}
+
+TEST(Vacating, WaitsOnlyForTheNewOwnersOfAStrongPartition) {
+  constexpr node_id a{0}, down{1}, absent{2}, taker{3};
+  auto now = cluster{4}.now;
+  now.buckets[0].mode = bucket_mode::strong;
+  now.owners = {{a, down, absent}};
+  now.next = {{a, down, taker}};
+  auto is_complete_with = [&](const std::set<node_id>& in_sync) {
+    now.roles[{now.buckets[0].id, 0}] = {2, 2, a, in_sync};
+    return roles_complete(now);
+  };
+  EXPECT_FALSE(is_complete_with({a, taker}));
+  now.members[2].state = member_state::vacated;
+  EXPECT_TRUE(is_complete_with({a, taker}));
+  EXPECT_FALSE(is_complete_with({a, down}));
+  EXPECT_FALSE(is_complete_with({a, absent, taker}));
+}
+
+TEST(Vacating, LetsAMemberLeaveOnlyAfterItsReturn) {
+  cluster c{5};
+  c.vacate(4);
+  EXPECT_NE(why_refused(plan_topology(c.now, {leave_node{"n4"}}, c.facts.plan)).find("`remove n4`"), std::string::npos);
+  c.down.clear();
+  c.pass(1);
+  c.facts.plan.state.directories[node_id{4}] = c.now.members[4].directory;
+  EXPECT_EQ(allowed(plan_topology(c.now, {leave_node{"n4"}}, c.facts.plan)).moved, 0U);
+}
+
 TEST(Vacating, GivesAShareToAMemberThatHasHandedOverItsWrites) {
   cluster c{4};
   c.vacate(3);
