@@ -127,6 +127,34 @@ std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<
   return plan;
 }
 
+/// Appends the owners that a new bucket with n_per_zone needs. No other bucket uses those places, so nothing is copied.
+ring with_places_for_new_buckets(ring now, const topology_draft& draft) {
+  auto width = widest(places_of(now));
+  auto needs_more = [&](const bucket& b) {
+    return b.zones.n_per_zone != 0 && b.n > width && now.find_bucket(b.id) == nullptr;
+  };
+  if (now.job || !now.groups.empty() || now.owners.front().size() < width ||
+      std::none_of(draft.buckets.begin(), draft.buckets.end(), needs_more))
+    return now;
+  auto rows = in_use(now.owners, width);
+  auto dealt = claim(rows, draft.staying(), now.partitions(), draft.owners_per_partition);
+  for (size_t p = 0; p < rows.size(); ++p) {
+    auto& row = rows[p];
+    auto placed = owners_by_zone(row, width, now.members);
+    auto wanted = owners_by_zone(dealt[p], draft.owners_per_partition, now.members);
+    for (auto node : dealt[p])
+      if (const auto& zone = now.find(node)->zone;
+          std::count(row.begin(), row.end(), node) == 0 && placed[zone] < wanted[zone]) {
+        ++placed[zone];
+        row.push_back(node);
+      }
+    if (row.size() != dealt[p].size())
+      return now;
+  }
+  now.owners = std::move(rows);
+  return now;
+}
+
 /// Buckets come and go, and are set, whatever is done to the members meanwhile, as long as nothing has to move.
 /// Nothing: it is something else that is wanted, or it cannot be done.
 std::optional<topology_plan> change_buckets_only(const ring& now, const std::vector<topology_change>& changes,
@@ -136,16 +164,16 @@ std::optional<topology_plan> change_buckets_only(const ring& now, const std::vec
   if (changes.empty() || draft == nullptr || !draft->only_buckets)
     return std::nullopt;
   topology_plan plan;
-  plan.after = now;
-  plan.after.buckets = on_their_way(now, *draft);
+  plan.after = with_places_for_new_buckets(now, *draft);
+  plan.after.buckets = on_their_way(plan.after, *draft);
   plan.after.next_bucket = draft->next_bucket;
   for (const auto& b : draft->buckets) {
     const auto* before = now.find_bucket(b.id);
-    auto wide = b.n > now.owners.front().size() || (now.joint() && b.n > now.next.front().size());
+    auto wide = b.n > plan.after.owners.front().size() || (now.joint() && b.n > now.next.front().size());
     if (before == nullptr ? wide && !fits_every_row(now, b) : b.present() != numbers_to_be(now, *before))
       return std::nullopt; // Something has to move.
     if (before == nullptr && b.zones.n_per_zone != 0 &&
-        (now.job || obstacle_in_table(b.present(), now.owners, now.members)))
+        (now.job || obstacle_in_table(b.present(), plan.after.owners, now.members)))
       return std::nullopt; // A table may not fit the zones.
   }
   if (plan.after.buckets == now.buckets)

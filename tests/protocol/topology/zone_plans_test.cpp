@@ -107,6 +107,21 @@ TEST_F(ZonePlans, ACancelledChangeLeavesNoRuleThatTheTableBreaks) {
   EXPECT_EQ(now.buckets[1].present(), (quorums{3, 2, 2, {1}}));
 }
 
+TEST_F(ZonePlans, ANewBucketGetsItsPlacesWithoutAJob) {
+  for (const auto* layout : {"aaabbb", "aaaabbb", "aaaaabbbbc"}) {
+    found(layout, {});
+    auto before = now;
+    create_bucket added{"more", {}, conflict_rule::lww, {}};
+    added.settings.n_per_zone = 3;
+    begin({added});
+    EXPECT_FALSE(now.job) << layout;
+    EXPECT_EQ(now.buckets.at(1).zones.n_per_zone, 3U);
+    for (partition_id p = 0; p < 16; ++p)
+      EXPECT_EQ(now.owners_of(p, 3), before.owners_of(p, 3));
+    finish();
+  }
+}
+
 TEST_F(ZonePlans, AnAdmissionKeepsTheRule) {
   found("a", {1});
   EXPECT_EQ(allowed(plan_admission(now, node_named(1, "b"), {})).after.buckets.at(0).beside(), (quorums{2, 2, 2, {1}}));
