@@ -1,6 +1,7 @@
 #include "actors/link/connector.hpp"
 
 #include "actors/link/peer_socket.hpp"
+#include "actors/link/secret_exchange.hpp"
 #include "config/resolve.hpp"
 
 #include <caf/io/all.hpp>
@@ -37,6 +38,11 @@ int wait_for(short what, int fd, std::chrono::milliseconds limit, const std::ato
   return ETIMEDOUT;
 }
 
+bool has_unread_byte(int fd) {
+  char first = 0;
+  return ::recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+}
+
 class dialling {
 public:
   dialling(std::chrono::milliseconds limit, const std::atomic<bool>& stopping, const link_trust& trust,
@@ -67,25 +73,49 @@ public:
 private:
   enum class proof : uint8_t { tls, secret, none };
 
-  std::optional<open_connection> connect_to(const addrinfo& a, proof how) {
-    answered_ = false;
+  std::optional<open_connection> open_socket(const addrinfo& a) const {
     open_connection x{::socket(a.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
     if (x.fd < 0)
       return std::nullopt;
     int error = ::connect(x.fd, a.ai_addr, a.ai_addrlen) == 0 ? 0 : errno;
     if (error == EINPROGRESS)
       error = wait_for(POLLOUT, x.fd, limit_, stopping_);
-    if (error != 0)
+    return error == 0 ? std::optional{std::move(x)} : std::nullopt;
+  }
+
+  std::optional<open_connection> connect_to(const addrinfo& a, proof how) {
+    auto x = open_socket(a);
+    answered_ = x.has_value();
+    if (!x)
       return std::nullopt;
-    answered_ = true;
     if (how == proof::tls)
-      return begin_tls(x) ? std::optional{std::move(x)} : std::nullopt;
-    if (how == proof::secret && !prove_secret(x))
+      return begin_tls(*x) ? std::move(x) : std::nullopt;
+    if (how == proof::secret && !prove_secret(*x))
       return std::nullopt;
-    if (wait_for(POLLIN, x.fd, limit_, stopping_) == 0)
+    if (wait_for(POLLIN, x->fd, limit_, stopping_) != 0)
+      why_ = caf::sec::connection_timeout;
+    else if (how == proof::none && !trust_.peer.empty() && !has_unread_byte(x->fd))
+      why_ = cause_of_silent_close(a);
+    else
       return x;
-    why_ = caf::sec::connection_timeout;
     return std::nullopt;
+  }
+
+  /// A member that demands a proof closes without a word, and so does a TCP proxy in front of a dead member. Only the
+  /// member answers the start of a handshake: with its challenge, or with a TLS alert.
+  caf::error cause_of_silent_close(const addrinfo& a) const {
+    auto answers = [&](const std::string& opening) {
+      auto x = open_socket(a);
+      return x && ::send(x->fd, opening.data(), opening.size(), MSG_NOSIGNAL) > 0 &&
+             wait_for(POLLIN, x->fd, limit_, stopping_) != ETIMEDOUT && has_unread_byte(x->fd);
+    };
+    const std::string empty_client_hello{tls::first_byte, 3, 1, 0, 4, 1, 0, 0, 0};
+    if (answers(std::string{secret_exchange::prefix} + config::random_bytes(config::peer_secret::proof_bytes)))
+      return caf::make_error(proof_refused, "it requires a cluster secret that this node lacks");
+    if (answers(empty_client_hello))
+      return caf::make_error(proof_refused, "it requires TLS");
+    return caf::make_error(caf::sec::runtime_error,
+                           "the connection closes without an answer, as at a proxy whose node is down");
   }
 
   bool prove_secret(const open_connection& x) {

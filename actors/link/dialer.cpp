@@ -79,9 +79,6 @@ std::string words_for(const caf::error& e) {
     return "no answer to hello";
   if (e == caf::sec::connection_timeout)
     return "somebody listens there, and says nothing";
-  // A node that demands the secret closes it too, so this does not show that the node is gone.
-  if (e == proof_refused && e.context().empty())
-    return "the connection closes without an answer; if only a proxy is left at that address, stop the proxy";
   return text_of(e);
 }
 
