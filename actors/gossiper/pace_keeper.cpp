@@ -18,16 +18,21 @@ protocol::slow_peers::limits pace_keeper::limits() const {
   const auto& config = env_->config;
   return {config.peers.heartbeat, ring_->roles.empty() ? slow_max : std::min(times_.round_trip_max(), slow_max),
           std::max<monotonic>(down_min, std::min(config.read_timeout, config.write_timeout) * 3 / 4),
-          config.peers.suspect_after};
+          config.peers.suspect_after, times_.failover / 8};
 }
 
 void pace_keeper::on_ring(protocol::ring_ptr ring) {
   ring_ = std::move(ring);
-  std::set<node_id> voters;
-  for (const auto& m : ring_->members)
+  const auto* own = ring_->find(env_->self);
+  std::set<node_id> voters, remote;
+  for (const auto& m : ring_->members) {
     if (m.votes())
       voters.insert(m.id);
+    if (own != nullptr && m.zone != own->zone)
+      remote.insert(m.id);
+  }
   judge_.set_voters(std::move(voters));
+  judge_.set_remote(std::move(remote));
 }
 
 bool pace_keeper::on_heartbeat(const heartbeat& h, monotonic now) {

@@ -85,7 +85,8 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
   // A pause of the peer begins before its heartbeat is due, so it is longer than the heartbeat is overdue.
   auto pause = std::min(2 * (sending_gap - interval_of(p)), sending_gap);
   auto late = std::max(p.delay, pause) > (p.slow.persists() ? limit * 7 / 8 : limit);
-  auto lags = 3 * p.delay > limit;  // The failover time is less than the eight round trips that the guide asks for.
+  // The failover time is less than the eight round trips that the guide asks for.
+  auto lags = p.delay > (remote_.count(node) > 0 ? std::clamp(limits_.distance, limit / 3, limit) : limit / 3);
   if (late && p.lagging.persists()) // A link that was nearly full has overflowed, so this is unlikely to be a pause.
     p.slow.add(true, gap);
   p.lagging.add(lags, gap);

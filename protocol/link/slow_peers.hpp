@@ -27,10 +27,11 @@ public:
   using monotonic = std::chrono::nanoseconds;
 
   struct limits {
-    monotonic interval; ///< The time between this node's heartbeats.
-    monotonic slow;     ///< A longer delay is late.
-    monotonic down;     ///< A longer delay makes requests fail.
-    monotonic silence;  ///< A peer that is not heard for longer is not judged, and is no part of a majority.
+    monotonic interval;   ///< The time between this node's heartbeats.
+    monotonic slow;       ///< A longer delay is late.
+    monotonic down;       ///< A longer delay makes requests fail.
+    monotonic silence;    ///< A peer that is not heard for longer is not judged, and is no part of a majority.
+    monotonic distance{}; ///< Up to this delay, a peer in another zone does not lag.
   };
   /// The contents of one heartbeat.
   struct sample {
@@ -57,6 +58,8 @@ public:
 
   void set_limits(const limits& given) { limits_ = given; }
   void set_voters(std::set<node_id> voters);
+  /// Names the members of other zones.
+  void set_remote(std::set<node_id> nodes) { remote_ = std::move(nodes); }
   /// A verdict outlasts the connection, because slow links also break. It ends with the peer's process.
   void on_linked(node_id node, uint64_t incarnation);
   void on_unlinked(node_id node);
@@ -113,7 +116,7 @@ private:
 
   node_id self_;
   limits limits_;
-  std::set<node_id> voters_;
+  std::set<node_id> voters_, remote_;
   std::map<node_id, peer> peers_;
 };
 

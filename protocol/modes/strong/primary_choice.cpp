@@ -17,7 +17,9 @@ bool primary_choice::is_fit(node_id node) const {
   if (node == roles_.primary)
     return true;
   auto pace = leases_.pace_of(node);
-  return roles_.in_sync.count(node) > 0 && !leases_.leaves(node) && pace.peer == peer_pace::quick && !pace.lags;
+  auto may_lag = rank_of_zone(node) == 0 && rank_of_zone(roles_.primary) != 0; // All nodes of a distant zone lag.
+  return roles_.in_sync.count(node) > 0 && !leases_.leaves(node) && pace.peer == peer_pace::quick &&
+         (!pace.lags || may_lag);
 }
 
 node_id primary_choice::best(std::optional<node_id> node_of_clients) const {

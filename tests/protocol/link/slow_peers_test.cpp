@@ -63,6 +63,17 @@ TEST_F(SlowPeers, APeerBelowTheLimitIsReportedIfItIsFarBehindTheOthers) {
   }
 }
 
+TEST_F(SlowPeers, APeerInAnotherZoneMayBeAsFarAsTheFailoverTimeAllows) {
+  judge.set_limits({250ms, 600ms, 750ms, 2s, 312ms});
+  run(8s, 1ms, 250ms);
+  EXPECT_EQ(verdicts[c].lag, 250ms);
+  judge.set_remote({c});
+  run(10s, 1ms, 250ms);
+  EXPECT_EQ(verdicts[c].lag, 0ms);
+  run(8s, 1ms, 400ms);
+  EXPECT_EQ(verdicts[c].lag, 400ms);
+}
+
 TEST_F(SlowPeers, ANodeWithoutAQuickMajorityBlamesNobody) {
   EXPECT_EQ(run(60s, 520ms, 5s), peer_pace::quick);
   EXPECT_TRUE(shows_life && verdicts[b].is_excused && verdicts[c].is_excused);

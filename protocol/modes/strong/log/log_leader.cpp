@@ -302,7 +302,7 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
     }
   } else if (!next && begun_ && preferred != self_ && !leases_.leaves(preferred) && now > changed_ + balanced_after() &&
              roles_.in_sync.count(preferred) > 0 && up_to_date(preferred) &&
-             leases_.pace_of(preferred).peer == peer_pace::quick && !leases_.pace_of(preferred).lags) {
+             leases_.pace_of(preferred).peer == peer_pace::quick) {
     hand_over(preferred);
   }
   if (!next && needs_an_epoch(now))

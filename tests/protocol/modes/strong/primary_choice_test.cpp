@@ -56,6 +56,15 @@ TEST_F(PrimaryChoice, NamesTheFirstFitOwnerInThePrimaryZoneAndElseFollowsTheClie
   EXPECT_EQ(choice().best({}), c1);
 }
 
+TEST_F(PrimaryChoice, MovesToALaggingOwnerOnlyToEnterThePrimaryZone) {
+  leases.set_pace(b1, {peer_pace::quick, false, false, true});
+  EXPECT_EQ(choice().best(b1), a1);
+  known.buckets[0].primary_zone = "b";
+  EXPECT_EQ(choice().best({}), b1);
+  roles().primary = b2;
+  EXPECT_EQ(choice().best({}), b2);
+}
+
 TEST_F(PrimaryChoice, DoesNotMoveToAnOwnerThatIsNoBetter) {
   roles().primary = b2;
   EXPECT_EQ(choice().best({}), a1);
