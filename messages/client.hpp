@@ -188,6 +188,9 @@ struct script_news {
 struct listing_scope {
   std::string group;      ///< Not empty: only the partitions of this replica group.
   bool reachable = false; ///< Only the partitions that can be listed now.
+  bool nearby = false;    ///< With `reachable`: only the partitions whose primary is not at a distant site.
+
+  static constexpr const char* distant = "its primary is at a distant site"; ///< A value of key_page::left_out.
 
   bool is_limited() const { return reachable || !group.empty(); }
 };

@@ -107,6 +107,8 @@ private:
     auto roles = ring.roles.find(vnode());
     if (roles == ring.roles.end() || roles->second.unsure())
       return "no primary";
+    if (scope.nearby && port_.nodes().distances().is_distant(roles->second.primary))
+      return listing_scope::distant;
     for (auto node : roles->second.in_sync)
       if (!port_.nodes().reachable(node))
         return port_.name_of(node) + " is in sync and cannot be reached";

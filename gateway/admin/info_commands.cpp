@@ -291,6 +291,7 @@ void run_info(call& c) {
     c.client.publish();
   }
   keyspace_request rest{info_without_keyspace(c.env, reader, c.args), asks_for_section(c.args, "keyspace")};
+  rest.stays_nearby = c.args.size() == 1; // Some clients send a plain INFO whenever they connect.
   // A sharded cache shows the sum by which it evicts. Its partitions would answer at different moments, and those with
   // a waiting write only after it, so their sum would exceed any size that the bucket has had.
   const auto* bucket = measured_bucket(c.env, reader);

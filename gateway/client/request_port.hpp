@@ -43,6 +43,7 @@ struct keyspace_request {
   std::string info;
   bool adds_keyspace = true;
   std::vector<bucket_id> measured{}; ///< The buckets whose bytes are used_memory. Empty: the text keeps its value.
+  bool stays_nearby = false;         ///< The reply waits for no distant site.
 };
 /// The reply has `count` 1 if the password is right.
 struct password_check {

@@ -3,11 +3,12 @@
 #include "gateway/context/key_scan.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::gateway::resp {
 
 void key_census::ask(const std::vector<protocol::bucket>& buckets, uint32_t partitions, moment now, const lister& list,
-                     bucket_keys_answer answer) {
+                     bucket_keys_answer answer, bool stays_nearby) {
   std::vector<vnode_id> all;
   for (const auto& bucket : buckets)
     if (bucket.has_primaries())
@@ -18,22 +19,31 @@ void key_census::ask(const std::vector<protocol::bucket>& buckets, uint32_t part
   for (auto where : all)
     if (used_until_us_ < now.steady_us + burst_us && !known_[where].is_overdue)
       asked.insert(where);
+  std::vector<vnode_id> distant;
+  for (auto where : asked)
+    if (std::exchange(known_[where].is_distant, false) && stays_nearby)
+      distant.push_back(where);
   used_until_us_ = std::max(used_until_us_, now.steady_us) + asked.size() * query_interval_us;
   auto id = ++last_id_;
   open_.emplace(id, question{now, std::move(all), asked, std::move(answer)});
   if (asked.empty())
     return finish(id, lock);
   lock.unlock();
-  for (auto where : asked) {
+  auto count = [&](vnode_id where, uint64_t question_id, bool only_nearby) {
     key_query query;
     query.what = key_query::kind::count;
     query.bucket = where.bucket;
     query.partition = where.partition;
     query.scope.reachable = true;
-    list(std::move(query), [self = shared_from_this(), id, where, now](const key_page& page) {
-      self->on_page(id, where, now.steady_us, page);
+    query.scope.nearby = only_nearby;
+    list(std::move(query), [self = shared_from_this(), question_id, where, now](const key_page& page) {
+      self->on_page(question_id, where, now.steady_us, page);
     });
-  }
+  };
+  for (auto where : asked)
+    count(where, id, stays_nearby);
+  for (auto where : distant)
+    count(where, 0, false);
 }
 
 void key_census::refresh(const protocol::bucket& bucket, uint32_t partitions, moment now, const lister& list) {
@@ -59,8 +69,9 @@ void key_census::on_page(uint64_t id, vnode_id from, uint64_t asked_us, const ke
   std::unique_lock lock{mutex_};
   auto& known = known_[from];
   known.is_overdue = false;
+  known.is_distant = known.is_distant || page.left_out == listing_scope::distant;
   if (page.status == errc::ok && page.left_out.empty() && asked_us >= known.asked_us)
-    known = {page.counts, asked_us, false};
+    known = {page.counts, asked_us, false, known.is_distant};
   if (auto x = open_.find(id); x != open_.end() && x->second.awaited.erase(from) > 0 && x->second.awaited.empty())
     finish(id, lock);
 }

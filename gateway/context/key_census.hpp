@@ -26,8 +26,9 @@ public:
   using lister = std::function<void(key_query, std::function<void(key_page)>)>;
 
   /// Answers on any thread, with those of the strong buckets whose partitions are all known.
+  /// @param stays_nearby primaries at distant sites are asked in the background, for later answers.
   void ask(const std::vector<protocol::bucket>& buckets, uint32_t partitions, moment now, const lister& list,
-           bucket_keys_answer answer);
+           bucket_keys_answer answer, bool stays_nearby = false);
   /// Counts a bucket in the background, unless that was done recently.
   void refresh(const protocol::bucket& bucket, uint32_t partitions, moment now, const lister& list);
   /// The latest number of keys in each partition; 0 if it is not known.
@@ -40,6 +41,7 @@ private:
     std::optional<key_page::totals> counts;
     uint64_t asked_us = 0;   ///< The time of the query that returned the counts.
     bool is_overdue = false; ///< The partition is not asked again until it answers.
+    bool is_distant = false; ///< The last query has left it out for its distance.
   };
   struct question {
     moment asked;

@@ -151,11 +151,12 @@ struct node_visitor {
     });
   }
 
-  void ask_primaries(const std::vector<protocol::bucket>& buckets, bucket_keys_answer then) const {
+  void ask_primaries(const std::vector<protocol::bucket>& buckets, bucket_keys_answer then,
+                     bool stays_nearby = false) const {
     env.census->ask(
         buckets, env.opts().partitions, {env.steady_us(), env.cluster_ms()},
-        [this](const key_query& query, auto on_page) { backend.list_keys(query, std::move(on_page)); },
-        std::move(then));
+        [this](const key_query& query, auto on_page) { backend.list_keys(query, std::move(on_page)); }, std::move(then),
+        stays_nearby);
   }
 
   void measure_used_memory(const keyspace_request& x) const {
@@ -173,6 +174,7 @@ struct node_visitor {
     if (!x.adds_keyspace)
       return measure_used_memory(x);
     auto is_served = !env.setting(protocol::setting::served).empty();
+    auto stays_nearby = x.stays_nearby;
     auto view = std::make_shared<const cluster_view>(env.view());
     auto complete = [facts = env.opts().facts, view, tell = with_text(), asked = std::move(x),
                      partitions = env.opts().partitions,
@@ -192,7 +194,8 @@ struct node_visitor {
         std::any_of(view->whole_owners.begin(), view->whole_owners.end(), is_elsewhere))
       return env.peers.ask({client_query{client_query::action::count_keys}},
                            [complete](const client_findings& found) { complete({}, decode_counts(found.lines)); });
-    ask_primaries(view->buckets, [complete](const std::vector<bucket_keys>& exact) { complete(exact, {}); });
+    ask_primaries(
+        view->buckets, [complete](const std::vector<bucket_keys>& exact) { complete(exact, {}); }, stays_nearby);
   }
 
   void operator()(long_read& x) const {

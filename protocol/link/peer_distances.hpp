@@ -20,6 +20,8 @@ public:
   uint32_t rank(node_id node) const { return (is_remote(node) ? 1U << 16 : 0) + of(node).tier; }
   /// True for a member of another zone.
   bool is_remote(node_id node) const { return of(node).is_remote; }
+  /// True for a member of another zone whose round trip exceeds the noise of scheduling.
+  bool is_distant(node_id node) const { return is_remote(node) && of(node).tier > 0; }
   size_t remote_members() const { return remote_members_; }
   /// 0: not known.
   duration round_trip(node_id node) const { return of(node).round_trip; }

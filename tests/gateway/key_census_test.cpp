@@ -10,13 +10,16 @@ namespace {
 /// One strong bucket of two partitions.
 class KeyCensus : public ::testing::Test {
 protected:
-  void ask(uint64_t now_us) {
+  void ask(uint64_t now_us, bool stays_nearby = false) {
     protocol::bucket strong;
     strong.mode = protocol::bucket_mode::strong;
+    key_page distant;
+    distant.left_out = listing_scope::distant;
     told_.reset();
     census_->ask(
-        {strong}, 2, {now_us, 1000}, [this](const key_query&, auto then) { open_.push_back(std::move(then)); },
-        [this](const std::vector<bucket_keys>& x) { told_ = x; });
+        {strong}, 2, {now_us, 1000},
+        [&](const key_query& x, auto then) { x.scope.nearby ? then(distant) : open_.push_back(std::move(then)); },
+        [this](const std::vector<bucket_keys>& x) { told_ = x; }, stays_nearby);
   }
   void answer(std::optional<key_page::totals> counts) {
     key_page page;
@@ -55,6 +58,17 @@ TEST_F(KeyCensus, WaitsOnlyOnceForASilentPrimary) {
   answer({{6, 0, 0}});
   ask(key_census::remembered_us);
   EXPECT_EQ(open_.size(), 2U);
+}
+
+TEST_F(KeyCensus, CountsDistantPartitionsInTheBackground) {
+  ask(0, true);
+  ask(1, true);
+  EXPECT_TRUE(told_.value().empty());
+  answer({{5, 0, 0}});
+  ask(2, true);
+  EXPECT_EQ(told_.value().at(0).keys, 10U);
+  ask(3);
+  EXPECT_FALSE(told_);
 }
 
 TEST_F(KeyCensus, RepeatsItsAnswerWhenItIsAskedTooOften) {
