@@ -182,7 +182,8 @@ void request_scheduler::admit(waiting_request request, held_partition& x, lease_
     return held_.wake(x);
   if (paused != nullptr && paused->script && paused->script->is_busy)
     return answers_.refuse(request, errc::busy, long_scripts::busy_text(paused->script->is_function));
-  wait(std::move(request), wait_reason::sliced_request);
+  auto follows_lease = is_free && waiting_.has_line(x.id) && waiting_.first(x.id).reason == wait_reason::lease;
+  wait(std::move(request), follows_lease ? wait_reason::lease : wait_reason::sliced_request);
 }
 
 void request_scheduler::wait(waiting_request request, wait_reason reason) {
