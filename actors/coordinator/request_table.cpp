@@ -303,7 +303,7 @@ void request_table::hedge_later(const operation& from, monotonic since, bool soo
   if (soon)
     hedges_.push_back({since + patience_, from.id});
   else
-    late_hedges_.push_back({since + env->config.read_timeout / 4, from.id});
+    late_hedges_.push_back({since + monotonic{env->config.read_timeout} / 4, from.id});
 }
 
 void request_table::remind(const operation& from) { reminders_.push_back({now + reminder_delay, from.id}); }
@@ -386,9 +386,13 @@ void request_table::pass_hedges(std::deque<due>& queue, bool soon) {
       continue;
     // If everything is slow, asking more of it helps nobody.
     auto calm = active_bytes_ <= active_bytes_max() / 2 && waiting_.empty();
-    if (!found->second->has_primary() && (found->second->writing() || !calm))
+    auto& x = *found->second;
+    if (!x.has_primary() && (x.writing() || !calm)) {
+      if (!x.writing()) // The load may be a short burst.
+        hedge_later(x, now, false);
       continue;
-    found->second->hedge(soon);
+    }
+    x.hedge(soon);
     settle(id); // With one owner more to wait for, what has been answered may be enough.
   }
 }

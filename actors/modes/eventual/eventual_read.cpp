@@ -60,19 +60,10 @@ void eventual_operation::hedge(bool soon) {
     return context_.hedge_later(*this, asked_at_, false);
   ++counts_.hedged;
   hedged_ = true;
-  if (bucket->sloppy && request.read_owners.is_default() && !stays_in_zone_ && owners_ > 1 &&
-      get_->required() == owners_ && get_->answered() > 0) {
-    const auto& list = context_.peers.preference_list(partition, *bucket);
-    auto may_stand_in = [this](node_id x) { return context_.peers.reachable(x) && !may_ask(x); };
-    auto has_stand_in = [&] { return !get_->replied() && std::any_of(list.begin(), list.end(), may_stand_in); };
-    // A fallback replaces an owner that is known to be slow, or is about to miss the deadline.
-    auto is_last_chance = 4 * (context_.now - asked_at_) >= 3 * context_.env->config.read_timeout;
-    for (size_t i = 0; i < owners_; ++i)
-      if (owes(i) && (is_last_chance || context_.peers[nodes_[i]].is_late) && has_stand_in())
-        get_->failed(nodes_[i], errc::no_quorum, *this);
-    if (!is_last_chance && has_stand_in())
-      context_.hedge_later(*this, context_.now, false);
-  }
+  auto is_last_chance = 4 * (context_.now - asked_at_) >= 3 * context_.env->config.read_timeout;
+  auto is_slow = [&](node_id x) { return is_last_chance || context_.peers[x].is_late; };
+  if (get_->replace_slow_owners(is_slow, *this) && !is_last_chance)
+    context_.hedge_later(*this, context_.now, false);
   get_->hedge(*this);
   if (!get_->replied() && get_->has_owner_to_ask()) // That one may be silent as well.
     context_.hedge_later(*this, context_.now, true);

@@ -18,6 +18,8 @@ void eventual_operation::start_write() {
   reset_nodes(); // Late answers of the read that went before are not waited for.
   auto first = get_.has_value();
   // A dot source that stays silent leaves the outcome unknown: so one is asked that has just answered.
+  if (get_ && std::find(nodes_.begin(), nodes_.end(), answerer_) == nodes_.end()) // A fallback gave the object.
+    answerer_ = get_->answering_owner();
   auto prefers_self = nodes_[0] == context_.env->self && !(convergent_ && bucket->has_sessions());
   if (auto x = std::find(nodes_.begin(), nodes_.end(), answerer_); x != nodes_.end() && !prefers_self)
     std::rotate(nodes_.begin(), x, x + 1);

@@ -165,6 +165,24 @@ void get_quorum::hedge(get_outbox& out) {
   advance(out);
 }
 
+bool get_quorum::replace_slow_owners(const std::function<bool(node_id)>& is_slow, get_outbox& out) {
+  auto owners = static_cast<size_t>(std::count_if(nodes_.begin(), nodes_.end(), std::mem_fn(&node::owner)));
+  if (owners == 1 || required_ < owners || required_owners_ > 0)
+    return false;
+  for (size_t i = 0; i < owners && !replied_ && answered() > 0; ++i)
+    if (nodes_[i].pending() && is_slow(nodes_[i].id)) {
+      if (!take_fallback(out))
+        return false;
+      failed(nodes_[i].id, errc::timeout, out);
+    }
+  return !replied_;
+}
+
+std::optional<node_id> get_quorum::answering_owner() const {
+  auto i = std::find_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.owner && x.has_digest; });
+  return i != nodes_.end() ? std::optional{i->id} : std::nullopt;
+}
+
 bool get_quorum::has_owner_to_ask() const {
   return std::any_of(nodes_.begin(), nodes_.end(),
                      [](const node& x) { return x.owner && x.usable() && x.wanted == asked::nothing; });
@@ -227,14 +245,16 @@ shortfall get_quorum::missing(Predicate counts) const {
 }
 
 /// In place of a node that cannot be had; asked when there is nobody better.
-void get_quorum::take_fallback(get_outbox& out) {
-  if (auto id = out.next_fallback()) {
+bool get_quorum::take_fallback(get_outbox& out) {
+  auto id = out.next_fallback();
+  if (id) {
     node x;
     x.id = *id;
     x.owner = false;
     x.reachable = true;
     nodes_.push_back(std::move(x));
   }
+  return id.has_value();
 }
 
 void get_quorum::leave_zone() {

@@ -21,6 +21,7 @@
 #include "protocol/ring/quorum_level.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -83,6 +84,9 @@ public:
   /// is left, in place of those that have not answered; at most one per call. From now on the objects of `required`
   /// owners are enough, even if another one has a digest that differs and its object is still to come.
   void hedge(get_outbox& out);
+  /// A read that needs N answers has no owner left to hedge with. Once some node has answered, fallbacks replace the
+  /// silent owners that are slow. @returns true if a later call may replace another one.
+  bool replace_slow_owners(const std::function<bool(node_id)>& is_slow, get_outbox& out);
   /// A repair in the foreground has ended: `stale` holds what `source` had, or it failed, and `stale` does not count
   /// any more.
   void repaired(node_id stale, node_id source, bool done, get_outbox& out);
@@ -97,6 +101,8 @@ public:
   bool done() const;
   uint32_t required() const { return required_; }
   uint32_t answered() const;
+  /// The first owner that has answered, with an object or a digest.
+  std::optional<node_id> answering_owner() const;
   /// The objects that have arrived.
   std::vector<std::string_view> objects() const;
   /// The nodes that have sent them, in the same order.
@@ -128,7 +134,7 @@ private:
   shortfall missing(Predicate counts) const;
   node* find(node_id id);
   node* unasked();
-  void take_fallback(get_outbox& out);
+  bool take_fallback(get_outbox& out);
   void leave_zone();
   void leave_zone_if_short();
   bool digests_agree() const;
