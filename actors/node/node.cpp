@@ -152,7 +152,7 @@ bool is_fenced_from(const node_state& st, node_id peer) {
   return st.ring->is_fenced(peer) || st.ring->is_fenced(st.env->self);
 }
 
-void on_ring(node_self self, protocol::ring_ptr ring) {
+void keep_ring(node_self self, protocol::ring_ptr ring) {
   auto& st = self->state;
   st.agreed = std::move(ring);
   st.ring = std::make_shared<const protocol::ring>(st.env->shared->addresses.in(*st.agreed));
@@ -162,6 +162,12 @@ void on_ring(node_self self, protocol::ring_ptr ring) {
   for (auto p = st.peers.begin(); p != st.peers.end();)
     p = st.ring->find(p->first) == nullptr && !p->second.linked ? st.peers.erase(p) : std::next(p);
   st.zones.on_ring(*st.ring, now(self));
+  st.preferred_masters = protocol::preferred_masters(*st.ring);
+}
+
+void on_ring(node_self self, protocol::ring_ptr ring) {
+  auto& st = self->state;
+  keep_ring(self, std::move(ring));
   for (const auto& [id, p] : st.peers)
     if (p.linked && is_fenced_from(st, id))
       unlink_peer(self, {id, "a removal is final"});
@@ -180,12 +186,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
   st.options = std::move(options);
   st.started = now(self);
   st.begins = st.options.clocks && st.options.clocks->empty();
-  st.agreed = st.env->first_ring;
-  st.ring = std::make_shared<const protocol::ring>(st.env->shared->addresses.in(*st.agreed));
-  for (const auto& m : st.ring->members)
-    if (m.id != st.env->self)
-      peer_of(self, m.id);
-  st.zones.on_ring(*st.ring, st.started);
+  keep_ring(self, st.env->first_ring);
   drop_unexpected(self, st.env);
   self->set_down_handler([self](caf::down_msg& down) { on_child_down(self, down); });
   spawn_children(self);

@@ -71,8 +71,9 @@ struct node_state {
   std::map<std::string, protocol::tombstone_load> tombstone_loads; // By the names in `unanswered`.
   protocol::tombstone_outlook tombstones;
 
-  protocol::ring_ptr agreed; // As the ring manager has it.
-  protocol::ring_ptr ring;   // With the addresses of today.
+  protocol::ring_ptr agreed;           // As the ring manager has it.
+  protocol::ring_ptr ring;             // With the addresses of today.
+  std::set<node_id> preferred_masters; // By that ring.
 
   std::vector<caf::actor> listeners() const {
     auto all = coordinators;

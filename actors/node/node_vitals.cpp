@@ -3,7 +3,6 @@
 #include "base/text.hpp"
 #include "messages/sentinel_board.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
-#include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
 
@@ -95,7 +94,7 @@ void check_budgets(node_state& st, lease_instant now) {
 
 void steer_sentinel_master(node_self self) {
   auto& st = self->state;
-  auto preferred = protocol::preferred_masters(*st.ring);
+  const auto& preferred = st.preferred_masters;
   auto& sentinel = st.env->shared.write().sentinel;
   if (!preferred.empty() && sentinel && sentinel->change([&](sentinel_state& x) { x.choice.give_way_to(preferred); }))
     self->send(st.gossiper, own_drain{st.drained}); // The gossiper then sends its heartbeats at once.
