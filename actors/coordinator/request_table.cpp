@@ -2,6 +2,7 @@
 
 #include "actors/coordinator/explain.hpp"
 #include "actors/modes/factory.hpp"
+#include "base/error_words.hpp"
 #include "base/large_buffer.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/slot.hpp"

@@ -61,7 +61,7 @@ private:
   void note_vacated(const member& m) {
     if (is_absent(m.id) && is_being_vacated(now_, m.id))
       for (const auto& b : now_.buckets)
-        if (auto why = obstacle_in_bucket(now_, b); !why.empty()) {
+        if (auto why = b.has_primaries() ? "" : obstacle_in_bucket(now_, b); !why.empty()) {
           out_.notes[m.id] =
               "is being vacated, but bucket " + b.name + why + ": start the absent members, or remove them";
           out_.is_blocked = true;

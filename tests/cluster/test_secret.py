@@ -2,12 +2,20 @@
 
 import json
 import socket
+import socketserver
+import threading
 
 from harness import SLOWNESS, ClusterCase, wait_until
 from test_tls import crema
 
 SOON = 30 * SLOWNESS
 BUCKETS = [{"name": "app", "mode": "strong", "transactions": "bucket"}]
+
+
+class DeadEnd(socketserver.TCPServer):
+    """Accepts and closes, like a proxy whose node is down."""
+
+    allow_reuse_address = True
 
 
 class Secret(ClusterCase):
@@ -61,6 +69,27 @@ class Secret(ClusterCase):
         newcomer.file.write_text(json.dumps({**json.loads(newcomer.file.read_text()), "peers": {"secret_file": "secret"}}))
         newcomer.start()
         wait_until(lambda: "n4" in n1.ctl("status").stdout, SOON, "with the secret it may ask to join")
+
+    def test_a_member_that_requires_a_proof_is_not_forced_out_but_its_proxy_is(self):
+        cluster = self.cluster(2)
+        n1, n2 = cluster
+        self.secret(cluster)
+        self.assertEqual(crema("tls", "init", "--config", cluster.file).returncode, 0)
+        for cause, fields in ("a cluster secret", {"peers": {"secret_file": "secret"}}), ("TLS", {"tls": {"peers": "require"}}):
+            n2.kill()
+            n2.file = cluster.directory / "n2.json"
+            # n2 closes a silent connection before n1 gives up on it.
+            n2.file.write_text(json.dumps({**cluster.config, **fields, "peers": {**fields.get("peers", {}), "connect_timeout_ms": 300}}))
+            n2.start()
+            wait_until(lambda cause=cause: f"it requires {cause}" in n1.ctl("status").stdout, SOON, "the status names the cause")
+            self.assertIn("would split the cluster", n1.ctl("force-epoch", "remove", "n2", "--yes").stderr)
+        n2.kill()
+        with DeadEnd((n2.host, n2.entry["peer_port"]), socketserver.BaseRequestHandler) as proxy:
+            threading.Thread(target=proxy.serve_forever, args=(0.05,), daemon=True).start()
+            wait_until(lambda: "closes without an answer" in n1.log_text(), SOON, "n1 has reached the proxy")
+            forced = n1.ctl("force-epoch", "remove", "n2", "--yes")
+            proxy.shutdown()
+        self.assertEqual(forced.returncode, 0, forced.stderr)
 
 
 class LostPassword(ClusterCase):
