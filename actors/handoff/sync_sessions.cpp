@@ -19,6 +19,7 @@ struct sync_session {
   // Refill only:
   protocol::refill_boost boost;
   timestamp began = 0;
+  uint64_t epoch = 0; // At that time.
   copy_progress copy;
   bool filling = false; // The copy has been begun, and is not whole.
   size_t tries = 0;     // Of this part.
@@ -247,6 +248,9 @@ void sync_sessions::after_part(const session_ptr& s, const fill_page& page) {
 }
 
 void sync_sessions::fetch_part(const session_ptr& s) {
+  // A copy from before a fence carries the tombstones, and takes the room that their collection needs.
+  if (ctx_.env->shared->disks.own() != protocol::disk_level::ample && s->epoch < ctx_.ring->last_fencing())
+    return finish(s, "tombstones are collected first");
   ask_in_turn(s, ctx_.env->pages.bytes_max, [this, s](uint32_t bytes_max) {
     auto request = s->copy.next.about(ctx_.ring->epoch, s->vnode);
     request.bytes_max = bytes_max;
@@ -317,6 +321,7 @@ void sync_sessions::start_refill(const protocol::refill_task& task) {
     return;
   ++refills_;
   s->began = from_micros(ctx_.env->wall_micros());
+  s->epoch = ctx_.ring->epoch;
   refilling_.insert(task.vnode);
   s->filling = task.behind; // If there is no answer: what the vnode needs in any case, the next one goes on with.
   step<fill_begun>(s, ctx_.env->self, fill_begin{task}, [this, s](const fill_begun& begun) {
