@@ -39,7 +39,7 @@ std::vector<member> members_in(const nlohmann::json& told) {
 }
 
 bool is_vacated_and_down(const nlohmann::json& entry) {
-  return entry.contains("vacated") && text_in(entry, "state") != "up";
+  return entry.contains("vacated") && (text_in(entry, "state") != "up" || entry.contains("unfit"));
 }
 
 std::vector<member> members_to_ask(const nlohmann::json& status) {

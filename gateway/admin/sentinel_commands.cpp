@@ -32,9 +32,8 @@ unexpected no_master() { return fail("NOQUORUM this node knows no member that ca
 
 size_t majority_of_members(const sentinel_topology& all) {
   const auto& nodes = all.view.nodes;
-  return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [](const auto& x) { return !x.is_vacated; })) /
-             2 +
-         1;
+  auto voters = std::count_if(nodes.begin(), nodes.end(), [](const auto& x) { return !x.is_vacated; });
+  return static_cast<size_t>(voters) / 2 + 1;
 }
 
 void write_sentinel_fields(call& c, const instance_fields& fields) {

@@ -44,7 +44,7 @@ bool sync_planner::plan_temporary(const own_vnode& v, sync_plan& out) const {
     up_without += takes_data(owner) && !has ? 1 : 0;
   }
   if (have == owners.size() || planted(bug::hint_dropped) ||
-      (planted(bug::vacated_vnodes_dropped) && ring_->find(self_) != nullptr && ring_->find(self_)->is_vacated()))
+      (planted(bug::vacated_vnodes_dropped) && ring_->is_vacated(self_)))
     out.drops.push_back({v.note.id, v.note.clock, false});
   else if (v.facts.overdue && up_without == 0 && enough_in_reach(v.note.id, false))
     out.drops.push_back({v.note.id, v.note.clock, true});
