@@ -46,6 +46,35 @@ TEST_F(SyncSources, ARefillLeavesTheZoneOnlyAfterAFailure) {
   EXPECT_NE(refill_source(), neighbour);
 }
 
+TEST_F(SyncSources, AVacatedMemberIsTheSourceOfLastResort) {
+  auto now = std::make_shared<ring>(*sites("b"));
+  now->members.back().state = member_state::vacated;
+  planner.on_ring(now);
+  own(vnode_state::unsure);
+  report({neighbour});
+  EXPECT_EQ(refill_source(), neighbour);
+  report({far_one});
+  EXPECT_EQ(refill_source(), far_one);
+  planner.failed(where);
+  EXPECT_EQ(refill_source(), far_one);
+}
+
+TEST_F(SyncSources, ABootstrapNeedsNoVacatedWitness) {
+  auto now = *sites("a");
+  now.buckets[0].set({3, 2, 2});
+  planner.on_ring(std::make_shared<ring>(now));
+  own(vnode_state::unsure);
+  planner.linked(far_one);
+  planner.set_peer(far_one, {where, vnode_role::owner, vnode_state::unsure, {}});
+  const std::map<node_id, uint64_t> first{{self, 5}, {far_one, 6}};
+  planner.set_directories({5, first});
+  planner.set_peer_directories(far_one, {6, first});
+  EXPECT_TRUE(planner.plan(start).bootstraps.empty());
+  now.members.back().state = member_state::vacated;
+  planner.on_ring(std::make_shared<ring>(now));
+  EXPECT_EQ(planner.plan(start).bootstraps.size(), 1U);
+}
+
 TEST_F(SyncSources, WithoutZonesRoundTripsDecide) {
   planner.on_ring(sites("a"));
   own(vnode_state::unsure);
