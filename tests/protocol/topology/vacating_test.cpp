@@ -23,10 +23,10 @@ struct cluster {
       clock += seconds{1};
       for (const auto& m : now.members)
         if (down.count(to_index(m.id)) == 0) {
-          watch.on_heartbeat(m.id, to_id_ranges(heard_by_peers), true, clock);
+          watch.on_heartbeat(m.id, to_id_ranges(heard_by_peers), states[to_index(m.id)], clock);
           facts.plan.state.progress[m.id].epoch = now.epoch;
         }
-      facts.seen = watch.update(now, true, clock);
+      facts.seen = watch.update(now, fitness::fit, clock);
       outlook = plan_vacating(now, facts);
       if (outlook.step) {
         adopt(outlook.step->next);
@@ -70,6 +70,7 @@ struct cluster {
   absence_watch watch{node_id{0}, seconds{0}};
   seconds clock{};
   std::set<uint32_t> down;
+  std::map<uint32_t, fitness> states;
   std::vector<node_id> heard_by_peers;
 };
 
@@ -94,6 +95,26 @@ TEST(Vacating, WaitsWhileAPeerHearsTheMember) {
   c.down = {4};
   c.heard_by_peers = {node_id{4}};
   EXPECT_FALSE(c.pass(20));
+}
+
+TEST(Vacating, TreatsAnUnfitMemberAsAbsentButNotADrainedOne) {
+  cluster c{5};
+  c.heard_by_peers = {node_id{4}};
+  c.states[4] = fitness::drained;
+  EXPECT_FALSE(c.pass(20));
+  c.states[4] = fitness::unfit;
+  ASSERT_TRUE(c.pass(7));
+  c.finish();
+  EXPECT_EQ(c.places_of(4), 0U);
+  EXPECT_FALSE(c.pass(20));
+  c.states[4] = fitness::fit;
+  EXPECT_TRUE(c.pass(7));
+}
+
+TEST(Vacating, NeedsAMajorityThatIsFit) {
+  cluster c{5};
+  c.states[2] = c.states[3] = fitness::unfit;
+  c.expect_guard(4, "no majority");
 }
 
 TEST(Vacating, CountsAnewAfterAnOutageAPauseOrACancel) {
@@ -151,6 +172,42 @@ TEST(Vacating, PlansAgainAfterASecondDeath) {
   ASSERT_TRUE(c.pass(7));
   c.vacate(3);
   EXPECT_EQ(c.places_of(3) + c.places_of(4), 0U);
+}
+
+TEST(Vacating, ReportsASecondDeathThatStallsIt) {
+  cluster c{5};
+  c.down = {4};
+  ASSERT_TRUE(c.pass(7));
+  c.down = {3};
+  c.expect_guard(4, "is being vacated, but bucket default has too few owners up");
+  EXPECT_TRUE(c.outlook.is_blocked);
+}
+
+TEST(Vacating, WaitsOnlyForTheNewOwnersOfAStrongPartition) {
+  constexpr node_id a{0}, down{1}, absent{2}, taker{3};
+  auto now = cluster{4}.now;
+  now.buckets[0].mode = bucket_mode::strong;
+  now.owners = {{a, down, absent}};
+  now.next = {{a, down, taker}};
+  auto is_complete_with = [&](const std::set<node_id>& in_sync) {
+    now.roles[{now.buckets[0].id, 0}] = {2, 2, a, in_sync};
+    return roles_complete(now);
+  };
+  EXPECT_FALSE(is_complete_with({a, taker}));
+  now.members[2].state = member_state::vacated;
+  EXPECT_TRUE(is_complete_with({a, taker}));
+  EXPECT_FALSE(is_complete_with({a, down}));
+  EXPECT_FALSE(is_complete_with({a, absent, taker}));
+}
+
+TEST(Vacating, LetsAMemberLeaveOnlyAfterItsReturn) {
+  cluster c{5};
+  c.vacate(4);
+  EXPECT_NE(why_refused(plan_topology(c.now, {leave_node{"n4"}}, c.facts.plan)).find("`remove n4`"), std::string::npos);
+  c.down.clear();
+  c.pass(1);
+  c.facts.plan.state.directories[node_id{4}] = c.now.members[4].directory;
+  EXPECT_EQ(allowed(plan_topology(c.now, {leave_node{"n4"}}, c.facts.plan)).moved, 0U);
 }
 
 TEST(Vacating, GivesAShareToAMemberThatHasHandedOverItsWrites) {
