@@ -62,6 +62,11 @@ void settled_table::note_absence(const protocol::absence_note& note) {
     present_.add(vnode, writes, note.lacking, note.time);
 }
 
+timestamp settled_table::summary_time() const {
+  std::lock_guard lock{mutex_};
+  return present_.time();
+}
+
 void settled_table::forget(protocol::past& seen) const {
   for (const auto* known : {&everywhere_, &before_, &durable_})
     if (known == &everywhere_ || !known->empty())
@@ -79,6 +84,12 @@ void settled_table::settle(protocol::past& seen) const {
   std::lock_guard lock{mutex_};
   forget(seen);
   seen.marks().vacating = std::max(seen.marks().vacating, vacating_);
+  // A sole source vouches only for the summaries on its own disk.
+  if (!ring_ || seen.marks().sole_source != 0 || seen.writes() <= 4 * exact_writes_max())
+    return;
+  for (const auto& b : ring_->buckets)
+    if (b.has_sessions() && b.counts_per_zone())
+      present_.summarize(seen, b.id);
 }
 
 void settled_table::condense(protocol::past& seen, const protocol::ring& by) const {

@@ -33,8 +33,11 @@ public:
   void set_present(protocol::ring_ptr ring, const protocol::node_set& present, std::set<bucket_id> buckets,
                    timestamp level);
   void note_absence(const protocol::absence_note& note);
+  /// As present_writes::time(). The replicas' clocks must reach it, also if no write follows a session's summary.
+  timestamp summary_time() const;
 
-  /// Removes the writes that all owners have from a session's past.
+  /// Removes the writes that all owners have from a session's past. A long past is also summarized, in the buckets with
+  /// copies in each zone.
   void settle(protocol::past& seen) const;
   /// Makes a past that is to be stored as small as possible. @param by the ring under which it is stored.
   void condense(protocol::past& seen, const protocol::ring& by) const;

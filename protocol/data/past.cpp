@@ -102,10 +102,11 @@ void past::add(write_summary summary) {
     summaries_.insert(at, std::move(summary));
 }
 
-void past::summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes) {
+void past::summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes,
+                     std::optional<bucket_id> only) {
   for (auto p = parts_.begin(); p != parts_.end();) {
     auto& x = p->second;
-    if (auto known = writes.find(p->first); known != writes.end()) {
+    if (auto known = writes.find(p->first); known != writes.end() && (!only || *only == p->first.bucket)) {
       std::pair before{x.writes.size(), x.rest.size()};
       x.forget(0, &known->second);
       if (std::pair{x.writes.size(), x.rest.size()} != before)

@@ -87,8 +87,9 @@ public:
   void forget_summaries(Predicate is_needless) {
     summaries_.erase(std::remove_if(summaries_.begin(), summaries_.end(), is_needless), summaries_.end());
   }
-  /// Replaces the entries that are in `writes` by one summary per bucket.
-  void summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes);
+  /// Replaces the entries that are in `writes` by one summary per bucket, in all buckets or `only` in one.
+  void summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes,
+                 std::optional<bucket_id> only = {});
   /// Forgets what is in other buckets than these.
   template <class Predicate>
   void keep_buckets(Predicate exists) {

@@ -110,6 +110,7 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
   uint32_t met = 0, copies = 0; // Of other copies, unless there is nobody else, each may be counting on the other.
   uint32_t empty = 0;           // They wait for a copy of somebody, and know of nothing that is not here.
   uint32_t excused = 0;
+  auto has_met_zone = true;
   std::set<node_id> complete;
   const auto& bucket = *ring_->find_bucket(v.note.id.bucket);
   auto owners = owners_of(v.note.id);
@@ -122,6 +123,7 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
         !has_told_since(owner, asked, *epoch)) {
       empty += owner != self_ && is_gone(owner) ? 1 : 0; // Nothing will ever come of it.
       excused += owner != self_ && is_excused(*ring_, owner, bucket, bucket.present(), owners.size()) ? 1 : 0;
+      has_met_zone = has_met_zone && (owner == self_ || distances_.is_remote(owner));
       continue;
     }
     ++(!note->gives() ? empty : note->state == vnode_state::catching_up ? copies : met);
@@ -133,6 +135,8 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
     return true;
   if (bucket.zones.local_w &&
       overlaps_each_zone(*ring_, bucket, owners, [&](node_id x) { return complete.count(x) > 0; }))
+    return true;
+  if (v.facts.after_crash && was_cut_off_ && bucket.zones.n_per_zone != 0 && has_met_zone)
     return true;
   // What every owner had acknowledged one of them tells, and a few that have crashed together have most likely.
   return v.facts.after_crash ? met > 0 || met + copies + here > owners.size() / 2 : met >= needed;

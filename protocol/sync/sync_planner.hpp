@@ -167,6 +167,9 @@ public:
   /// What of directories is on this node's disk.
   void set_directories(known_directories known);
 
+  /// The zone reached no other one when the last process ended. A crash has then taken no write that all owners had.
+  void set_was_cut_off(bool was_cut_off) { was_cut_off_ = was_cut_off; }
+
   /// The number of what is now said to a peer. Who sends it back has begun to look at what it has after that.
   uint64_t ask() { return ++asked_; }
 
@@ -246,6 +249,8 @@ public:
   size_t incomplete() const;
   /// Those of them that no owner serves yet, although enough owners are linked for their bootstrap: soon one will.
   size_t beginning() const;
+  /// True if a vnode has vnode_facts::after_crash.
+  bool recovers() const;
   /// What this node has on disk.
   using clocks = std::map<vnode_id, dot_clock>;
   clocks own_clocks() const;
@@ -436,6 +441,7 @@ private:
   std::set<vnode_id> with_gaps_;
   std::set<node_id> exhausted_;
   bool has_full_disk_ = false;
+  bool was_cut_off_ = false;
 };
 
 } // namespace crema::protocol

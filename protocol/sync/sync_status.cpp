@@ -217,6 +217,10 @@ size_t sync_planner::incomplete() const {
   }));
 }
 
+bool sync_planner::recovers() const {
+  return std::any_of(own_.begin(), own_.end(), [](const auto& v) { return v.second.facts.after_crash; });
+}
+
 size_t sync_planner::beginning() const {
   return static_cast<size_t>(std::count_if(own_.begin(), own_.end(), [this](const auto& v) {
     const auto& [id, own] = v;

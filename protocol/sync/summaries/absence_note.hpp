@@ -4,6 +4,7 @@
 
 #include "protocol/data/node_set.hpp"
 #include "protocol/data/vnode_clocks.hpp"
+#include "protocol/sync/hold_back/site_note.hpp"
 
 namespace crema::protocol {
 
@@ -15,11 +16,12 @@ struct absence_note {
   timestamp time = 0;
   vnode_clocks everywhere; ///< All owners have these writes on disk,
   vnode_clocks present;    ///< and all but `lacking` had these before their clocks reached `time`.
+  site_note site{};
 
   /// On the wire: the fields in this order, as varints and sized bytes. A note without content has no bytes.
   std::string encode() const {
     std::string bytes;
-    if (!has_doubts && level == 0 && everywhere.empty() && present.empty())
+    if (!has_doubts && level == 0 && everywhere.empty() && present.empty() && site.up.empty())
       return bytes;
     byte_writer out{bytes};
     out.varint(epoch);
@@ -33,6 +35,10 @@ struct absence_note {
         append_clock(clocks, vnode, clock);
       out.bytes(clocks);
     }
+    out.bytes(site.up.bytes());
+    out.bytes(site.held.bytes());
+    out.varint(site.has_gathered ? 1 : 0);
+    out.varint(site.summary_time);
     return bytes;
   }
 
@@ -47,6 +53,7 @@ struct absence_note {
         return std::nullopt;
       *list = std::move(*clocks);
     }
+    x.site = {node_set{in.bytes()}, node_set{in.bytes()}, in.varint() != 0, in.varint()};
     return in.finished() ? std::optional{std::move(x)} : std::nullopt;
   }
 };

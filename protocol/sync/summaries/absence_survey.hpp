@@ -30,6 +30,7 @@ public:
   absence_note note_for(const ring& now, node_id peer) const;
   /// Every owner has all that any other owner had at this time. 0 unless a member is vacated.
   timestamp common_level(const ring& now) const;
+  void pin_reports(node_id peer) { reports_.pin(peer); }
   const owner_reports& reports() const { return reports_; }
 
 private:

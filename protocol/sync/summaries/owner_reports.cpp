@@ -25,18 +25,20 @@ void owner_reports::add(node_id peer, owner_report report) {
 }
 
 void owner_reports::keep_members(const ring& now) {
-  for (auto x = reports_.begin(); x != reports_.end();)
-    x = now.find(x->first) != nullptr ? std::next(x) : reports_.erase(x);
+  for (auto* all : {&reports_, &pinned_})
+    for (auto x = all->begin(); x != all->end();)
+      x = now.find(x->first) != nullptr ? std::next(x) : all->erase(x);
 }
 
 timestamp owner_reports::met(const own_copy& copy, node_id owner, bool without_doubts) const {
   timestamp newest = 0;
-  if (auto kept = reports_.find(owner); kept != reports_.end())
-    for (const auto& report : kept->second)
-      if (auto theirs = report->clocks.find(copy.vnode); theirs != report->clocks.end() &&
-                                                         !(without_doubts && report->has_doubts) &&
-                                                         copy.clock.covers(theirs->second))
-        newest = std::max(newest, report->time);
+  for (const auto* all : {&reports_, &pinned_})
+    if (auto kept = all->find(owner); kept != all->end())
+      for (const auto& report : kept->second)
+        if (auto theirs = report->clocks.find(copy.vnode); theirs != report->clocks.end() &&
+                                                           !(without_doubts && report->has_doubts) &&
+                                                           copy.clock.covers(theirs->second))
+          newest = std::max(newest, report->time);
   return newest;
 }
 

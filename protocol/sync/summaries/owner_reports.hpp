@@ -32,6 +32,8 @@ struct own_copy {
 class owner_reports {
 public:
   void add(node_id peer, owner_report report);
+  /// Keeps the peer's present reports beside the later ones, which no copy can cover while its writes are held back.
+  void pin(node_id peer) { pinned_[peer] = reports_[peer]; }
   void keep_members(const ring& now);
 
   bool has_writes(const own_copy& copy, const write_summary& summary) const;
@@ -42,7 +44,7 @@ private:
   /// The time of the owner's newest report that the copy covers, or 0.
   timestamp met(const own_copy& copy, node_id owner, bool without_doubts) const;
 
-  std::map<node_id, std::deque<std::shared_ptr<const owner_report>>> reports_; // The last few of each peer.
+  std::map<node_id, std::deque<std::shared_ptr<const owner_report>>> reports_, pinned_; // The last few of each peer.
 };
 
 /// False if no write behind the summary can be on vacated members alone.

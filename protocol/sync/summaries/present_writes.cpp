@@ -30,7 +30,6 @@ void present_writes::set_present(const node_set& present, std::set<bucket_id> bu
   if (buckets_.empty() || present == present_)
     return;
   present_ = present;
-  time_ = 0;
   writes_.clear();
 }
 

@@ -22,7 +22,11 @@ public:
   /// @returns false if no summary can stand for them.
   bool add(vnode_id vnode, const dot_clock& writes, const node_set& lacking, timestamp time);
   void forget(timestamp settled);
-  void summarize(past& seen) const { seen.summarize(present_, time_, writes_); }
+  void summarize(past& seen, std::optional<bucket_id> only = {}) const {
+    seen.summarize(present_, time_, writes_, only);
+  }
+  /// No summary so far has a later time.
+  timestamp time() const { return time_; }
 
 private:
   node_set present_;

@@ -24,6 +24,12 @@ C8  After a crash, and until it has met another owner, a replica takes writes. I
     self-contained versions: those from its disk, and those written by such sessions. It also serves a version newer than the session.
 V5  A session carries the last vacating that it has seen, and a node with an older ring neither serves it nor gets newer values.
 
+The class Sites adds a link that fails at any moment, and the power failure of a site.
+
+C9  After a cut, a site holds back the pages and deltas of the other one. It applies them when each of its owners has had a report that
+    needed no further page. A session that stays at the site then never waits.
+C10 After a power failure, a site serves alone only if its disks say that it was cut off before.
+
     causal.py            runs seeds, and then checks that leaving out any rule is caught
     causal.py SEED       replays one seed
 """
@@ -56,6 +62,13 @@ LEAVE_OUT_IN_OUTAGES = {
     "C8-contained": "every version of that replica counts as self-contained",
     "V5": "tokens lack the vacating",
     "V5-values": "values reach a node ahead of the ring",
+}
+LEAVE_OUT_AT_SITES = {
+    "C9": "pages are applied as they come",
+    "C9-deltas": "deltas are applied as they come",
+    "C9-site": "an owner does not wait for the others of its site",
+    "C10": "a site serves alone after every power failure",
+    "C10-recovering": "a site that still recovers notes the cut on its disks",
 }
 
 
@@ -432,6 +445,62 @@ class Outages:
             assert all(time < version[0] for _, time in summaries), "no clock may ever reach the time of a summary"
 
 
+class Sites:
+    """The far site writes versions 1, 2 and so on, each of which depends on all earlier ones. Each key has its own owner at this site."""
+    KEYS = "pqr"
+
+    def __init__(self, seed, without=None):
+        self.rng, self.without = random.Random(seed), without
+        self.far, self.applied, self.disk, self.everywhere = ({key: set() for key in self.KEYS} for _ in range(4))
+        self.held, self.gathered = {}, set()
+        self.is_linked, self.is_marked, self.recovers, self.time = True, False, False, 0
+
+    def receive(self, key, versions, rule):
+        (self.held if key in self.held and self.without != rule else self.applied)[key] |= versions
+
+    def report(self, key):
+        if key in self.held and self.far[key] <= self.applied[key] | self.held[key]:
+            self.gathered.add(key)
+        if len(self.gathered) == len(self.KEYS) or self.without == "C9-site":
+            for owner in self.gathered & set(self.held):
+                self.applied[owner] |= self.held.pop(owner)
+        self.recovers = self.recovers and bool(self.held)
+
+    def cut(self):
+        self.is_linked, self.held, self.gathered = False, {key: set() for key in self.KEYS}, set()
+
+    def step(self):
+        dice, key = self.rng.random(), self.rng.choice(self.KEYS)
+        if dice < .2:
+            self.time += 1
+            self.far[key].add(self.time)
+            if self.is_linked:
+                self.receive(key, {self.time}, "C9-deltas")
+        elif dice < .3:
+            self.disk = {k: set(versions) for k, versions in self.applied.items()}
+            self.is_marked = not self.is_linked and (not self.recovers or self.without == "C10-recovering")
+        elif dice < .34:
+            self.cut()
+        elif dice < .37:
+            self.cut()
+            self.applied = {k: set(versions) for k, versions in self.disk.items()}
+            self.recovers = not self.is_marked and self.without != "C10"
+        elif dice < .45:
+            self.is_linked, self.is_marked = True, False
+        elif dice < .7 and self.is_linked:
+            self.receive(key, self.far[key], "C9")
+        elif self.is_linked:
+            self.report(key)
+        self.check()
+
+    def check(self):
+        newest = max(max(versions, default=0) for versions in self.applied.values())
+        for key, versions in self.applied.items():
+            self.everywhere[key] |= versions
+            assert self.recovers or self.everywhere[key] <= versions, f"{key}: served without a write that sessions have forgotten"
+            assert all(v in versions for v in self.far[key] if v < newest), f"{key}: a reader of {newest} waits for the other site"
+
+
 def run(seed, without=None, kind=World):
     world = kind(seed, without)
     for _ in range(300):
@@ -443,7 +512,7 @@ def run(seed, without=None, kind=World):
 def first_failure(without, seeds):
     for seed in range(seeds):
         try:
-            run(seed, without, World if without in LEAVE_OUT else Outages)
+            run(seed, without, World if without in LEAVE_OUT else Sites if without in LEAVE_OUT_AT_SITES else Outages)
         except AssertionError as problem:
             return f"seed {seed}: {problem}"
     return None
@@ -453,6 +522,7 @@ def main():
     if len(sys.argv) > 1:
         run(int(sys.argv[1]))
         run(int(sys.argv[1]), kind=Outages)
+        run(int(sys.argv[1]), kind=Sites)
         return
     worlds = [run(seed) for seed in range(int(os.environ.get("SEEDS", 500)))]
     reads, riders = sum(w.reads for w in worlds), sum(w.riders for w in worlds)
@@ -460,7 +530,8 @@ def main():
     print(f"{len(worlds)} seeds hold, with {reads} reads and {riders} riders")
     outages = [run(seed, kind=Outages) for seed in range(len(worlds) // 3)]
     print(f"and in outages, with {sum(w.reads for w in outages)} reads and {sum(w.summarized for w in outages)} summaries")
-    for rule, what in {**LEAVE_OUT, **LEAVE_OUT_IN_OUTAGES}.items():
+    print(f"and between sites, with {sum(run(seed, kind=Sites).time for seed in range(len(worlds) // 10))} writes")
+    for rule, what in {**LEAVE_OUT, **LEAVE_OUT_IN_OUTAGES, **LEAVE_OUT_AT_SITES}.items():
         failure = first_failure(rule, 5000)
         if failure is None:
             sys.exit(f"{rule} was left out and not caught")

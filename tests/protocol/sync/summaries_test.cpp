@@ -93,6 +93,14 @@ TEST_F(Summaries, AreServedByAnOwnerThatHasCaughtUpWithOneWitness) {
   EXPECT_FALSE(serves(members({1})));
 }
 
+TEST_F(Summaries, StayServedWhileNewerWritesAreHeldBack) {
+  report(1, 100, 5);
+  reports.pin(node_id{1});
+  for (timestamp time = 101; time < 110; ++time)
+    report(1, time, 6);
+  EXPECT_TRUE(serves(members({1, 2})));
+}
+
 TEST_F(Summaries, MakeACrashedWitnessMeetAnother) {
   report(2, 200, 5);
   EXPECT_FALSE(serves(members({0, 1}), true));
@@ -115,7 +123,8 @@ TEST_F(Summaries, WaitForVacatedMembersThatMayHaveTheOnlyCopies) {
 }
 
 TEST(AbsenceNote, ComesBackFromItsBytesOrIsRefused) {
-  absence_note note{3, true, 4, members({2}), 5, {{here, up_to(6)}}, {{here, up_to(7)}}};
+  absence_note note{
+      3, true, 4, members({2}), 5, {{here, up_to(6)}}, {{here, up_to(7)}}, {members({0}), members({2}), true, 8}};
   auto bytes = note.encode();
   EXPECT_EQ(absence_note::decode(bytes).value().encode(), bytes);
   for (size_t size = 1; size < bytes.size(); ++size)
