@@ -53,7 +53,7 @@ using replica_messages =
             scrub_request,  // -> scrub_found                               (and listings, from coordinators)
             scrub_read,     // -> scrub_states
             key_repairs,    // -> keys_repaired
-            kept_number,    // From handoff.
+            kept_number, held_sources, // From handoff.
             report_request, // -> shard_report, once the reported state is on disk.
             count_request,  // -> count_reply
             log_batch,      // From peers' replicas. -> log_batch
@@ -105,6 +105,7 @@ using ring_manager_messages =
 using handoff_messages =
     accepts<sync_state, sync_resend, sync_hurry, // From peers' handoffs.
             shard_report,                        // From this node's replicas.
+            replica_batch, answer_batch,         // From them too: deltas to hold back, and the answers once applied.
             foreground_load, // From coordinators: the client load, to which background work yields.
             repair_wanted,   // From coordinators: read repair. -> repair_done, if the read waits.
             vnode_query,     // -> vnode_standings
@@ -187,6 +188,7 @@ storage::status save_ring_record(storage::store& store, const std::string& recor
 struct handoff_memory {
   std::optional<uint64_t> scrubbed_ms; ///< The end of the last scrub, if known.
   bool gaps_scrubbed = false;          ///< protocol::upgrade_scrub is not due.
+  bool was_cut_off = false;            ///< As in sync_planner::set_was_cut_off().
   protocol::known_directories directories;
   protocol::restored_data restored;     ///< The last restore of this data directory from an older copy.
   protocol::restored_data all_restored; ///< The last restore of the whole cluster.

@@ -165,6 +165,7 @@ struct primary_tick {};
   each(sync_point_query) \
   each(repair_query) \
   each(kept_number) \
+  each(held_sources) \
   each(script_query) \
   each(count_query) \
   each(list_query) \

@@ -64,6 +64,9 @@ struct replica_op {
   /// apply: the quorum can do without this owner so far, so even a vnode that is being filled refuses a delta whose
   /// causes it lacks. Since version 31.
   bool only_in_order = false;
+  /// apply: the coordinator's zone makes the quorum, so the receiver may refuse the delta as `busy` and apply it later
+  /// (protocol/sync/hold_back/hold_back.hpp). Since version 31.
+  bool may_be_held = false;
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;

@@ -58,6 +58,7 @@ constexpr uint8_t flag_crossed = 0x10;  // ran
 constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
 constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_in_order = 0x10; // apply, since version 31
+constexpr uint8_t flag_holdable = 0x20; // apply, since version 31
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 constexpr uint8_t flag_lead = 0x20;     // written, since version 31
 constexpr uint8_t flag_source = 0x10;   // given, object, outline, digest, since version 31
@@ -117,9 +118,9 @@ errc status_for(uint16_t version, const replica_answer& x) {
 
 void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
-  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order, bucket,
-               partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link,
-               after, settled_below, sole_source] = x;
+  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order,
+               may_be_held, bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at,
+               past, from, link, after, settled_below, sole_source] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
   const auto with_clock = by_clock && version >= first_with_witnesses;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
@@ -128,9 +129,10 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     flags = (flags & flag_fallback) | (takes_pieces && version >= first_with_copy_windows ? flag_pieces : 0);
   const auto selects = what == kind::get && !data.empty() && version >= first_with_convergent_types;
   const auto in_order = what == kind::apply && only_in_order && version >= first_with_ordered_fills;
+  const auto holdable = what == kind::apply && may_be_held && version >= first_with_sites;
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what)) | (selects ? flag_selects : 0) |
-                              (in_order ? flag_in_order : 0)));
+                              (in_order ? flag_in_order : 0) | (holdable ? flag_holdable : 0)));
   out.varint(request);
   out.varint(bucket);
   out.varint(partition);
@@ -276,6 +278,9 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   x.only_in_order = x.what == kind::apply && version >= first_with_ordered_fills && (head & flag_in_order) != 0;
   if (x.only_in_order)
     head ^= flag_in_order;
+  x.may_be_held = x.what == kind::apply && version >= first_with_sites && (head & flag_holdable) != 0;
+  if (x.may_be_held)
+    head ^= flag_holdable;
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
     return false;
   x.takes_pieces = x.what == kind::run && (head & flag_pieces) != 0;

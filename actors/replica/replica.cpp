@@ -259,6 +259,10 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](kept_number& x) {
         run_own_write(self, x, [](shard& work, const kept_number& y) { work.put_number(y.name, y.number); });
       },
+      [self](held_sources& x) {
+        self->state.held = std::move(x.members);
+        self->state.holder = caf::actor_cast<caf::actor_addr>(self->current_sender());
+      },
       [self](bootstraps& x) {
         run_own_write(self, x, [self](shard& work, const bootstraps& y) { work.bootstrap(y.vnodes, answers(self)); });
       },

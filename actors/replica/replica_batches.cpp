@@ -58,7 +58,7 @@ bool take_note(replica_state& st, uint64_t epoch, const replica_op& op) {
 /// @param first nothing waits that came before the batch.
 bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch, bool first) {
   auto& st = self->state;
-  std::vector<replica_op> later, paused;
+  std::vector<replica_op> later, paused, held;
   auto source = source_of(self, from);
   st.senders[source].version = batch.version;
   st.senders[source].node = batch.from;
@@ -76,6 +76,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
     auto status = st.work->stale(batch.epoch, op)                   ? errc::stale_epoch
                   : late && op.writes()                             ? errc::late
                   : op.key.empty() || op.key.size() > key_bytes_max ? errc::too_big
+                  : op.may_be_held && st.held.contains(batch.from)  ? errc::busy
                                                                     : errc::ok;
     auto waits = [&] {
       return !first || !later.empty() || st.work->waiting() ||
@@ -99,7 +100,11 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
     a.data = fmt::format("{} refuses: {}", st.env->name, to_string(a.status));
     answers(self)(source, std::move(a));
     st.refused_late += status == errc::late ? 1 : 0;
+    if (status == errc::busy)
+      held.push_back(std::move(op));
   }
+  if (auto holder = held.empty() ? caf::actor{} : caf::actor_cast<caf::actor>(st.holder))
+    self->send(holder, replica_batch{batch.version, batch.epoch, batch.from, batch.heard, std::move(held)});
   batch.ops.clear();
   if (!paused.empty()) {
     auto rest = batch;

@@ -61,6 +61,8 @@ struct replica_state : private replica_jobs::host {
   caf::actor ring_manager;         ///< Null until the first ring arrives.
   caf::strong_actor_ptr report_to; ///< The actor that has requested the pending report.
   bool report_soon = false;        ///< The pending report is urgent.
+  protocol::node_set held;         ///< As in held_sources.
+  caf::actor_addr holder;          ///< The actor that takes their deltas.
 
   // Flushes and timers.
   bool flush_pending = false, reminder_pending = false;

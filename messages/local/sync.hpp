@@ -3,6 +3,7 @@
 
 #include "base/latency_tail.hpp"
 #include "messages/copy_progress.hpp"
+#include "protocol/data/node_set.hpp"
 #include "protocol/sync/sync_planner.hpp"
 
 #include <chrono>
@@ -109,6 +110,11 @@ struct resume_session {
 struct kept_number {
   std::string name;
   uint64_t number = 0;
+};
+
+/// Handoff -> its node's replicas: pass on the deltas of these members that may wait, instead of applying them.
+struct held_sources {
+  protocol::node_set members;
 };
 
 /// Handoff -> node: how many vnodes of this node are not complete.

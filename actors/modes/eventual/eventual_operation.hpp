@@ -119,6 +119,7 @@ private:
   protocol::write_set present_owners();
   protocol::write_set other_holders();
   void write_again(bool any_time);
+  bool may_be_held_by(node_id to) const;
   void send_delta(node_id to) override;
   bool admit_spare_delta(node_id to) override;
   void reply_written() override;

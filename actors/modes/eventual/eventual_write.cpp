@@ -1,6 +1,7 @@
 #include "actors/modes/eventual/eventual_operation.hpp"
 
 #include "protocol/planted.hpp"
+#include "protocol/sync/hold_back/hold_back.hpp"
 
 #include <fmt/format.h>
 
@@ -82,6 +83,10 @@ protocol::write_set eventual_operation::write_set_of(std::vector<node_id> nodes,
 
 void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
   using kind = replica_answer::kind;
+  auto is_held = answer.status == errc::busy && put_->has_dot() && protocol::is_held_back(*bucket);
+  if ((answer.what == kind::written || is_held) && context_.peers.distances().is_remote(from))
+    context_.peers.on_delta_answered(from, request_overhead + request.key.size() + delta_.size(),
+                                     context_.now - asked_at_);
   if (answer.what == kind::given) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
@@ -92,9 +97,6 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // Further answers of the dot source belong to the earlier ring.
     put_->dot_given(from, answer.time, answer.durable, *this);
   } else if (answer.what == kind::written) {
-    if (context_.peers.distances().is_remote(from))
-      context_.peers.on_delta_answered(from, request_overhead + request.key.size() + delta_.size(),
-                                       context_.now - asked_at_);
     put_->acked(from, bucket->conflict == conflict_rule::lww ? answer.time : 0, *this);
   } else if (answer.what == kind::object && amends() && !put_->has_dot()) {
     amend_newer(answer.data);
@@ -150,12 +152,26 @@ void eventual_operation::write_again(bool any_time) {
   at_ = any_time ? stage::writing_again_at_any_time : stage::writing_again;
 }
 
+/// True for an owner in another zone whose acknowledgement the write does not need.
+bool eventual_operation::may_be_held_by(node_id to) const {
+  const auto& peers = context_.peers;
+  if (!peers.distances().is_remote(to) || !protocol::is_held_back(*bucket) || (convergent_ && convergent_->is_step))
+    return false;
+  auto zone_suffices = [&](const std::vector<node_id>& nodes, bool is_beside) {
+    auto is_near = [&](node_id x) { return !peers.distances().is_remote(x) && peers.reachable(x) && !lacks_room(x); };
+    return nodes.empty() || std::count_if(nodes.begin(), nodes.end(), is_near) >= demand_on(nodes, is_beside).required;
+  };
+  return zone_suffices(peers.ring().owners_of(partition, bucket->n), false) &&
+         zone_suffices(peers.ring().also_written(partition, *bucket), true);
+}
+
 void eventual_operation::send_delta(node_id to) {
   replica_op op;
   op.what = replica_op::kind::apply;
   op.any_time = at_ == stage::writing_at_any_time || at_ == stage::writing_again_at_any_time;
   op.key = request.key;
   op.only_in_order = convergent_ && convergent_->lagging.count(to) == 0;
+  op.may_be_held = may_be_held_by(to);
   op.data = delta_;
   op.dot_replica = given_.replica;
   op.dot_counter = given_.counter;
