@@ -1,5 +1,6 @@
 #include "actors/handoff/absence_rounds.hpp"
 
+#include "actors/handoff/held_writes.hpp"
 #include "protocol/topology/vacating.hpp"
 
 #include <algorithm>
@@ -14,6 +15,7 @@ bool absence_rounds::has_causal_bucket() const {
 void absence_rounds::on_liveness(node_id peer, bool is_up) {
   survey_.on_liveness(peer, is_up);
   publish();
+  ctx_.held->on_liveness(peer, is_up);
 }
 
 void absence_rounds::on_state(const sync_state& x) {
@@ -25,6 +27,15 @@ void absence_rounds::on_state(const sync_state& x) {
     table.set_reports(survey_.reports());
   if (note->epoch == ctx_.ring->epoch)
     table.note_absence(*note);
+  if (x.latest != 0)
+    ctx_.held->on_state(x, note->site);
+}
+
+std::string absence_rounds::note_for(node_id peer) const {
+  auto note = survey_.note_for(*ctx_.ring, peer);
+  note.site = ctx_.held->rules().note();
+  note.site.summary_time = ctx_.env->shared->settled.summary_time();
+  return note.encode();
 }
 
 void absence_rounds::end_round() {

@@ -18,7 +18,8 @@ public:
   void end_round();
   /// Tells the table which members are present.
   void publish();
-  std::string note_for(node_id peer) const { return survey_.note_for(*ctx_.ring, peer).encode(); }
+  std::string note_for(node_id peer) const;
+  void pin_reports(node_id peer) { survey_.pin_reports(peer); }
 
 private:
   bool has_causal_bucket() const;

@@ -4,6 +4,7 @@
 //   tick ──▶ report_request to the shards ──▶ shard_report, once on disk ──▶ sync_state to peers, plan, tasks
 //   sync_state from a peer ──▶ mirror; plan and tasks at once only if a vnode waits, or the peer is just back
 #include "actors/handoff/absence_rounds.hpp"
+#include "actors/handoff/held_writes.hpp"
 #include "actors/handoff/read_repairs.hpp"
 #include "actors/handoff/scrubber.hpp"
 #include "actors/handoff/stored_numbers.hpp"
@@ -33,6 +34,7 @@ struct handoff_state : sync_context {
   std::set<vnode_id> begun_vnodes;                // Bootstrapped since the start.
   size_t begun_vnodes_logged = 0;
   protocol::restored_data all_restored;
+  bool is_cut_off = false; // As stored.
 };
 using handoff_self = caf::stateful_actor<handoff_state>*;
 
@@ -42,9 +44,38 @@ bool moves(handoff_self self) {
   return st.sessions.running() || st.repairs.running() || st.is_recent(st.moved);
 }
 
+/// True if writes may still be applied that were sent long ago.
+bool has_delayed_writes(handoff_self self) {
+  return self->state.sessions.waits_for_long() || !self->state.held->empty();
+}
+
 void tell(handoff_self self, node_id node, const sync_context::peer& to) {
-  self->state.rounds.tell(node, to, {moves(self), self->state.sessions.waits_for_long()},
-                          self->state.absences->note_for(node));
+  self->state.rounds.tell(node, to, {moves(self), has_delayed_writes(self)}, self->state.absences->note_for(node));
+}
+
+/// The disk keeps a prefix of its writes, so one that has this mark has every write from before the cut. That is not
+/// true of a vnode that still recovers from an earlier crash.
+void note_cut(handoff_self self) {
+  auto& st = self->state;
+  auto is_cut_off = st.held->rules().is_cut_off().value_or(st.is_cut_off);
+  if (is_cut_off == st.is_cut_off || (is_cut_off && (!st.rounds.all_shards_reported() || st.planner->recovers())))
+    return;
+  st.is_cut_off = is_cut_off;
+  st.keep(stored_number::cut_off, is_cut_off ? 1 : 0);
+  st.rounds.ask_for_reports(); // An urgent report syncs the disk.
+}
+
+/// The nodes of a zone end a hold together, so they do not wait for the next round to tell each other.
+void on_hold_changed(handoff_self self, const protocol::site_note& before) {
+  auto& st = self->state;
+  note_cut(self);
+  const auto* own = st.ring->find(st.env->self);
+  for (const auto& m : st.ring->members) {
+    if (st.held->rules().holds(m.id) && !before.held.contains(m.id))
+      st.absences->pin_reports(m.id);
+    if (auto peer = st.peers.find(m.id); peer != st.peers.end() && own != nullptr && m.zone == own->zone)
+      tell(self, m.id, peer->second);
+  }
 }
 
 void note_founding(handoff_self self) {
@@ -170,11 +201,13 @@ void on_report(handoff_self self, shard_report& report) {
   note_founding(self);
   if (st.rounds.epoch_told() == st.ring->epoch)
     st.absences->end_round();
+  st.held->review();
   for (const auto& [node, p] : st.peers)
     tell(self, node, p);
   tell_moves(self);
   act(self);
   st.rounds.next_if_wanted();
+  note_cut(self);
 }
 
 void on_state(handoff_self self, const sync_state& x) {
@@ -218,6 +251,7 @@ void on_state(handoff_self self, const sync_state& x) {
                           std::move(*clock), n.bootstrapped_with_you, n.copying});
   }
   st.absences->on_state(x);
+  note_cut(self);
   if (x.directory != 0) {
     st.planner->set_peer_directories(x.from, {x.directory, x.directories_met});
     st.rounds.note_directory(x.from, x.directory);
@@ -284,7 +318,7 @@ void look_for_delays(handoff_self self) {
     auto heard = st.heard.find(p.first);
     return heard == st.heard.end() || heard->second < limit;
   });
-  if (stood_still || silent || st.sessions.waits_for_long())
+  if (stood_still || silent || has_delayed_writes(self))
     st.planner->gaps_may_fill();
 }
 
@@ -299,6 +333,9 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.planner = std::make_unique<protocol::sync_planner>(env->self, st.ring, lost_after(env->config));
   st.budget = protocol::sync_budget{uint64_t{env->config.sync.mb_per_s_max} << 20};
   st.absences = std::make_unique<absence_rounds>(st);
+  st.held = std::make_shared<held_writes>(st, [self](const auto& before) { on_hold_changed(self, before); });
+  st.is_cut_off = memory.was_cut_off;
+  st.planner->set_was_cut_off(memory.was_cut_off);
   st.scrubs.start(memory);
   note_restored(self, memory.restored, memory.newest);
   st.all_restored = memory.all_restored;
@@ -307,6 +344,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.ticked = st.now();
   st.status.start(std::move(root));
   st.rounds.start(std::move(memory.directories));
+  st.held->review();
   self->send(self, tick{});
   return behavior_of<handoff_messages>(
       [self](tick) {
@@ -339,6 +377,8 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
           self->state.rounds.ask_for_reports();
       },
       [self](const foreground_load& x) { self->state.load.took.add(x.took); },
+      [self](replica_batch& x) { self->state.held->add_deltas(std::move(x)); },
+      [](const answer_batch&) {}, // Catch-up fetches a held delta again if the replica has refused it.
       [](const resume_session& x) { x.next(); },
       [self](repair_wanted& wanted) { self->state.repairs.want_repair(std::move(wanted)); },
       [self](const peer_linked& x) { on_linked(self, x); },
@@ -361,6 +401,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         s.ring = x.ring;
         s.planner->on_ring(x.ring);
         s.absences->publish();
+        s.held->on_ring();
         s.sessions.forget_due_refills();
         self->state.rounds.ask_for_reports();
       },

@@ -1,5 +1,7 @@
 #include "actors/handoff/read_repairs.hpp"
 
+#include "actors/handoff/held_writes.hpp"
+
 namespace crema {
 
 void read_repairs::tell(const job& j, bool done) {
@@ -76,6 +78,8 @@ void read_repairs::run_next() {
 }
 
 void read_repairs::want_repair(repair_wanted wanted) {
+  if (ctx_.held->bars(wanted))
+    return;
   auto waits = wanted.request != 0;
   job j{std::move(wanted), waits ? ctx_.self->current_sender() : nullptr};
   if (repairs_.size() >= repairs_queued_max()) {

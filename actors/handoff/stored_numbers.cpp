@@ -47,6 +47,7 @@ handoff_memory load_handoff_memory(const storage::store& store, const protocol::
   };
   memory.scrubbed_ms = load(stored_number::scrubbed_ms);
   memory.gaps_scrubbed = load(stored_number::gaps_scrubbed) == 1U;
+  memory.was_cut_off = load(stored_number::cut_off) == 1U;
   memory.directories.own = load(stored_number::directory).value_or(0);
   memory.founding = load(stored_number::founding).value_or(0);
   memory.restored = {load(stored_number::restored_newest).value_or(0), load(stored_number::restored_when).value_or(0)};

@@ -11,6 +11,7 @@ constexpr const char* directory = "directory";
 constexpr const char* founding = "founding";
 constexpr const char* scrubbed_ms = "scrub";
 constexpr const char* gaps_scrubbed = "gaps-scrubbed"; ///< 1 once the scrub after the upgrade is no longer due.
+constexpr const char* cut_off = "cut-off";             ///< 1 while the zone reaches no other one.
 constexpr const char* restored_newest = "restored-newest";
 constexpr const char* restored_when = "restored-when";
 constexpr const char* all_restored_newest = "all-restored-newest";

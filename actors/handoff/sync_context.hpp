@@ -14,6 +14,8 @@
 
 namespace crema {
 
+class held_writes;
+
 struct sync_context {
   using time_point = caf::actor_clock::time_point;
   /// How long a replica may take for a page before it is asked whether the page was lost.
@@ -38,6 +40,7 @@ struct sync_context {
   env_ptr env;
   protocol::ring_ptr ring; ///< All shards know it.
   std::unique_ptr<protocol::sync_planner> planner;
+  std::shared_ptr<held_writes> held;
   std::map<node_id, std::vector<caf::actor>> replicas; ///< Those of this node and of linked peers.
   std::map<node_id, peer> peers;                       ///< Linked ones.
   std::map<node_id, time_point> heard;                 ///< When each peer last reported what it has.

@@ -121,9 +121,10 @@ void sync_rounds::ask_for_reports(bool soon) {
   epoch_due_ = ctx_.ring->epoch;
   for (auto& [node, p] : ctx_.peers)
     p.asked_before = p.asks;
+  auto newest =
+      std::max(*std::max_element(shard_latest_.begin(), shard_latest_.end()), ctx_.env->shared->settled.summary_time());
   for (const auto& replica : mine)
-    ctx_.self->send(replica, report_request{*std::max_element(shard_latest_.begin(), shard_latest_.end()),
-                                            ctx_.planner->newest_peer_time(), round_hurries_, false,
+    ctx_.self->send(replica, report_request{newest, ctx_.planner->newest_peer_time(), round_hurries_, false,
                                             ctx_.planner->absent_members()});
 }
 

@@ -1,5 +1,6 @@
 #include "actors/handoff/sync_sessions.hpp"
 
+#include "actors/handoff/held_writes.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/sync/page_sizes.hpp"
 
@@ -16,6 +17,9 @@ struct sync_session {
   protocol::page_demand demand;
   size_t asked_bytes = 0;
   std::optional<protocol::copy_window::page> in_flight;
+  // Catch-up only:
+  protocol::dot_clock asked;       // The clock for which the next page is made.
+  std::optional<uint64_t> held_in; // The held_writes::generation() whose pages that clock includes.
   // Refill only:
   protocol::refill_boost boost;
   timestamp began = 0;
@@ -205,11 +209,19 @@ uint32_t sync_sessions::catch_up_bytes(const sync_session& s, const std::string&
 
 void sync_sessions::fetch_page(const session_ptr& s, const std::string& clock) {
   auto mine = protocol::dot_clock::decode(clock);
-  if (!mine || !ctx_.planner->has_news_for(s->from, s->vnode, *mine))
+  if (!mine || (s->held_in && s->held_in != ctx_.held->generation()))
     return finish(s, {});
-  ask_in_turn(s, catch_up_bytes(*s, clock), [this, s, clock](uint32_t bytes_max) {
+  s->asked = *mine;
+  if (ctx_.held->holds(s->vnode, s->from)) {
+    s->held_in = ctx_.held->generation();
+    s->asked = ctx_.held->rules().with_pages(s->vnode, *mine);
+    mine = ctx_.held->rules().with_deltas(s->vnode, s->asked);
+  }
+  if (!ctx_.planner->has_news_for(s->from, s->vnode, *mine))
+    return finish(s, {});
+  ask_in_turn(s, catch_up_bytes(*s, clock), [this, s](uint32_t bytes_max) {
     auto request = page_request{}.about(ctx_.ring->epoch, s->vnode);
-    request.clock = clock;
+    request.clock = s->asked.encode();
     request.bytes_max = bytes_max;
     step<page_message>(s, s->from, std::move(request), [this, s](const page_message& page) { store_page(s, page); });
   });
@@ -223,6 +235,8 @@ void sync_sessions::store_page(const session_ptr& s, page_message page) {
   const auto* source = ctx_.planner->mirrored(s->from, s->vnode);
   auto stood_in = source != nullptr && source->role == protocol::vnode_role::temporary;
   (stood_in ? bytes_handed_over_ : bytes_caught_up_) += bytes;
+  if (s->held_in || ctx_.held->holds(s->vnode, s->from))
+    return hold_page(s, std::move(page));
   page.heard = ctx_.now().time_since_epoch().count();
   step<page_applied>(s, ctx_.env->self, std::move(page), [this, s, bytes](const page_applied& applied) {
     if (applied.dots_new == 0)
@@ -230,6 +244,14 @@ void sync_sessions::store_page(const session_ptr& s, page_message page) {
     auto at_once = is_awaited(s->vnode) && ctx_.budget.take_advance(bytes);
     ctx_.pay(at_once ? 0 : bytes, [this, s, clock = applied.clock] { fetch_page(s, clock); });
   });
+}
+
+void sync_sessions::hold_page(const session_ptr& s, page_message page) {
+  if (s->held_in != ctx_.held->generation())
+    return finish(s, {});
+  auto bytes = page.bytes();
+  ctx_.held->add_page(s->asked, std::move(page));
+  ctx_.pay(ctx_.budget.take_advance(bytes) ? 0 : bytes, [this, s] { fetch_page(s, s->asked.encode()); });
 }
 
 /// The copy is whole, or what comes next follows from the page that has just been stored.
@@ -290,9 +312,9 @@ bool sync_sessions::is_busy(node_id from) {
                      [&](const auto& x) { return x.second->from == from && (slow || x.second->stuck); });
 }
 
-/// Null: the vnode has a session, or had one since the last round.
+/// Null: the vnode has a session, had one since the last round, or is taking the writes that were held back.
 sync_sessions::session_ptr sync_sessions::open_session(vnode_id vnode, node_id from) {
-  if (resting_.count(vnode) > 0 || sessions_.count(vnode) > 0)
+  if (resting_.count(vnode) > 0 || sessions_.count(vnode) > 0 || ctx_.held->is_applying(vnode))
     return nullptr;
   auto s = std::make_shared<sync_session>();
   s->vnode = vnode;

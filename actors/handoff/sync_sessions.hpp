@@ -79,6 +79,7 @@ private:
   void fetch_page(const session_ptr& s, const std::string& clock);
   void after_part(const session_ptr& s, const fill_page& page);
   void store_page(const session_ptr& s, page_message page);
+  void hold_page(const session_ptr& s, page_message page);
   void store_part(const session_ptr& s, const fill_page& page);
   void fetch_part(const session_ptr& s);
   bool is_slow(node_id from);

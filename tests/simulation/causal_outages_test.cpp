@@ -1,4 +1,4 @@
-// Causal sessions while a member is down, after the crash of a machine, and around a vacating.
+// Causal sessions while a member is down, after the crash of a machine, around a vacating, and between sites.
 #include "protocol/modes/causal/session.hpp"
 #include "protocol/ring/slot.hpp"
 #include "tests/simulation/small_worlds.hpp"
@@ -22,7 +22,8 @@ struct outage_world : small_world {
     }
     return o;
   }
-  explicit outage_world(conflict_rule rule, bool vacates = false) : small_world(with(rule, vacates)) {
+  explicit outage_world(conflict_rule rule, bool vacates = false) : outage_world(with(rule, vacates)) {}
+  explicit outage_world(options o) : small_world(std::move(o)) {
     set_network({std::chrono::microseconds{50}, std::chrono::microseconds{50}, 0});
     run(seconds{5});
   }
@@ -163,6 +164,96 @@ TEST(CausalOutages, AVacatingEndsTheDependenciesAndBarsOlderRings) {
   w.heal_all();
   w.run(seconds{15});
   EXPECT_EQ(w.get(reader, 3, "0"), errc::ok);
+}
+
+/// Nodes 0 to 2 are one site, and nodes 3 to 5 the other. Each site has two copies of a key.
+struct two_sites : outage_world {
+  static options with_zones(conflict_rule rule) {
+    auto o = with(rule, false);
+    o.cluster.nodes.resize(6);
+    for (size_t i = 0; i < 6; ++i) {
+      auto& node = o.cluster.nodes[i];
+      node.name = node.host = "n" + std::to_string(i + 1);
+      node.zone = i < 3 ? "east" : "west";
+    }
+    o.cluster.buckets[0].set({4, 1, 1, {2, false, false}});
+    o.zone_delay = std::chrono::milliseconds{40};
+    return o;
+  }
+  explicit two_sites(conflict_rule rule) : outage_world(with_zones(rule)) { run(seconds{5}); }
+
+  void cut_link() {
+    for (size_t east = 0; east < 3; ++east)
+      for (size_t west = 3; west < 6; ++west) {
+        cut(east, west);
+        cut(west, east);
+      }
+  }
+  void restart_west_after_power_failure() {
+    for (size_t node = 3; node < 6; ++node)
+      crash_machine(node, 0);
+    for (size_t node = 3; node < 6; ++node)
+      start(node);
+    run(seconds{10});
+  }
+};
+
+TEST(CausalOutages, ASiteServesItsSessionsHoweverBrieflyTheLinkReturns) {
+  constexpr size_t keys = 24;
+  for (auto rule : all_rules) {
+    two_sites w{rule};
+    session author, reader;
+    size_t written = 0;
+    auto write_for = [&](sim_time time) {
+      for (auto until = w.now() + time; w.now() < until; w.run(std::chrono::milliseconds{50}))
+        EXPECT_EQ(w.put(author, 0, std::to_string(written++ % keys)), errc::ok);
+    };
+    write_for(seconds{3});
+    for (int up_ms = 100; up_ms < 7000; up_ms += up_ms / 2) {
+      w.cut_link();
+      write_for(seconds{7});
+      for (size_t i = 0; i < 2 * keys; ++i)
+        ASSERT_EQ(w.get(reader, 3 + i % 3, std::to_string(i % keys)), errc::ok) << "before a return of " << up_ms;
+      w.heal_all();
+      write_for(std::chrono::milliseconds{up_ms});
+    }
+    EXPECT_EQ(w.put(author, 0, "last"), errc::ok);
+    write_for(seconds{5});
+    EXPECT_EQ(w.get(reader, 3, "last"), errc::ok) << "the hold ends while writes go on";
+  }
+}
+
+TEST(CausalOutages, TokensStaySmallInACutAndWorkAtTheOtherSiteAfterIt) {
+  two_sites w{conflict_rule::lww};
+  session author;
+  w.cut_link();
+  w.run(seconds{7});
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_EQ(w.put(author, 0, std::to_string(i)), errc::ok);
+    ASSERT_LT(author.token({}).size(), 1500U);
+  }
+  EXPECT_EQ(w.get(author, 3, "0"), errc::unseen);
+  w.heal_all();
+  w.run(seconds{10});
+  w.cut_link();
+  EXPECT_EQ(w.get(author, 3, "0"), errc::ok);
+}
+
+TEST(CausalOutages, ASiteRecoversAloneOnlyIfTheCutCameBeforeThePowerFailure) {
+  for (auto is_cut_first : {true, false}) {
+    two_sites w{conflict_rule::lww};
+    session older;
+    EXPECT_EQ(w.put(older, 3, "first"), errc::ok);
+    EXPECT_EQ(w.put(older, 3, "second"), errc::ok);
+    w.run(seconds{1});
+    w.cut_link();
+    if (is_cut_first)
+      w.run(seconds{7});
+    for (int failures = 0; failures < 2; ++failures) {
+      w.restart_west_after_power_failure();
+      EXPECT_EQ(w.get(older, 4, "first") == errc::ok, is_cut_first);
+    }
+  }
 }
 
 } // namespace
