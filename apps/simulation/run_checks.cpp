@@ -25,13 +25,20 @@ findings run_checks::findings_of(const checkers_fn& checkers) const {
 }
 
 evidence run_checks::evidence_now() const {
+  using by_vnode = std::map<vnode_id, std::vector<world::ownership>>;
+  auto ownerships = [this, known = by_vnode{}](bucket_id b, const std::string& key) mutable {
+    auto [x, is_new] = known.try_emplace({b, protocol::partition_of(key, world_.cluster().partitions)});
+    if (is_new)
+      x->second = world_.ownerships(b, key);
+    return x->second;
+  };
   return {world_.cluster(),
           history_,
           world_.writes(),
           world_.closed(),
           faults_.log(),
           [this](bucket_id b, const std::string& key) { return world_.owners(b, key); },
-          [this](bucket_id b, const std::string& key) { return world_.ownerships(b, key); },
+          ownerships,
           [this](size_t node, bucket_id b, bool there, sim_time from, sim_time to) {
             return world_.knew_bucket(node, b, there, from, to) && was_agreed(b, there, from, to);
           }};
