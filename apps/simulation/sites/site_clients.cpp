@@ -4,19 +4,40 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace crema::simulation {
 
 void site_clients::start() {
+  for (size_t i = 0; i < (options_.clients + 1) / 2; ++i)
+    write_later(add_visitor());
+}
+
+site_clients::visitor& site_clients::add_visitor() {
   constexpr size_t first_client = 1'000'000; // Above the numbers of all other clients.
-  for (size_t i = 0; i < (options_.clients + 1) / 2; ++i) {
-    clients_.push_back({{w_, h_, first_client + i, random_, options_.acknowledged}});
-    write_later(clients_.back());
-  }
+  clients_.push_back({{w_, h_, first_client + clients_.size(), random_, options_.acknowledged}});
+  return clients_.back();
+}
+
+bool site_clients::has_ended() const {
+  return stopped_ || (options_.operations_max != 0 && h_.operations().size() >= options_.operations_max);
+}
+
+client_request site_clients::new_write(visitor& c, const protocol::bucket& b, std::string key, bool removes) {
+  client_request r;
+  r.what = removes ? client_request::kind::remove : client_request::kind::put;
+  r.bucket = b.id;
+  r.key = std::move(key);
+  if (!removes)
+    r.value = fmt::format("z-{}", ++writes_);
+  r.read_first = b.conflict != conflict_rule::lww;
+  c.written.emplace_back(r.bucket, r.key);
+  return r;
 }
 
 void site_clients::write_later(visitor& c) {
   w_.after(std::chrono::milliseconds{random_.between(1, 1500)}, [this, &c] {
-    if (stopped_ || (options_.operations_max != 0 && h_.operations().size() >= options_.operations_max))
+    if (has_ended())
       return;
     const auto& buckets = w_.rings().front().ring->buckets; // These are never dropped.
     const auto& b = buckets[random_.below(buckets.size())];
@@ -25,16 +46,10 @@ void site_clients::write_later(visitor& c) {
 }
 
 void site_clients::write(visitor& c, const protocol::bucket& b) {
-  client_request r;
-  r.what = random_.one_in(3) ? client_request::kind::remove : client_request::kind::put;
-  r.bucket = b.id;
-  r.key = fmt::format("z{}", static_cast<uint64_t>(w_.now() / std::chrono::seconds{1}) + random_.below(8));
-  if (r.what == client_request::kind::put)
-    r.value = fmt::format("z-{}", ++writes_);
-  r.read_first = b.conflict != conflict_rule::lww;
+  auto key = fmt::format("z{}", static_cast<uint64_t>(w_.now() / std::chrono::seconds{1}) + random_.below(8));
+  auto r = new_write(c, b, std::move(key), random_.one_in(3));
   if (random_.one_in(4)) // A node that is cut off accepts it, and then has the only copy.
     r.read.level = r.write.level = protocol::quorum_level::kind::one;
-  c.written.emplace_back(r.bucket, r.key);
   c.connection.move();
   send(c, std::move(r), [this, &c] { read(c, 2); });
 }
@@ -58,10 +73,40 @@ void site_clients::read(visitor& c, uint64_t count) {
   send(c, std::move(r), [this, &c, count] { read(c, count - 1); });
 }
 
+void site_clients::write_probes(const std::vector<size_t>& nodes, bool is_local) {
+  auto& c = add_visitor();
+  c.is_local = is_local;
+  const auto& ring = w_.newest_ring();
+  for (const auto& b : ring.buckets) {
+    std::set<partition_id> covered;
+    for (size_t i = 0; !b.has_primaries() && !has_ended() && covered.size() < ring.partitions(); ++i) {
+      auto key = fmt::format("probe{}-{}", clients_.size(), i);
+      auto owners = w_.owners(b.id, key);
+      auto owner = std::find_first_of(owners.begin(), owners.end(), nodes.begin(), nodes.end());
+      if (!covered.insert(b.partition_of(key, ring.partitions())).second || owner == owners.end())
+        continue;
+      c.connection.use(*owner);
+      send(c, new_write(c, b, std::move(key), false), [] {});
+    }
+  }
+}
+
+void site_clients::read_probes(const std::vector<size_t>& nodes) {
+  auto& c = clients_.back();
+  for (auto node : nodes)
+    for (const auto& where : c.written) {
+      client_request r;
+      std::tie(r.bucket, r.key) = where;
+      c.connection.use(node);
+      c.connection.carry_session();
+      send(c, std::move(r), [] {});
+    }
+}
+
 void site_clients::send(visitor& c, client_request r, const std::function<void()>& then) {
   using level = protocol::quorum_level::kind;
   auto rules = w_.newest_ring().find_bucket(r.bucket)->zones;
-  if (rules.n_per_zone != 0 && random_.one_in(4))
+  if (rules.n_per_zone != 0 && (c.is_local || random_.one_in(4)))
     r.read.level = r.write.level = level::local;
   auto is_local = r.write.level == level::local || (r.write.level == level::bucket_default && rules.local_w);
   auto check = [this, then, must_serve = is_local && expects_service_,

@@ -18,6 +18,11 @@ public:
   void stop() { stopped_ = true; }
   /// While this is set, a failed request with local quorums is a violation, unless it waits for its session's past.
   void expect_local_service(bool expected) { expects_service_ = expected; }
+  /// A new session writes a new key in each leaderless partition that one of these nodes owns, through that node.
+  /// @param is_local asks for local quorums in all buckets that allow them, also in read_probes().
+  void write_probes(const std::vector<size_t>& nodes, bool is_local = false);
+  /// The session of the last write_probes() takes its token to each of these nodes, and reads all its keys there.
+  void read_probes(const std::vector<size_t>& nodes);
   /// Reads each key from all owners. These reads must succeed.
   void read_everything();
 
@@ -25,8 +30,12 @@ private:
   struct visitor {
     client_connection connection;
     std::vector<std::pair<bucket_id, std::string>> written{};
+    bool is_local = false;
   };
 
+  visitor& add_visitor();
+  bool has_ended() const;
+  client_request new_write(visitor& c, const protocol::bucket& b, std::string key, bool removes);
   void write_later(visitor& c);
   void write(visitor& c, const protocol::bucket& b);
   void read(visitor& c, uint64_t count);

@@ -1,9 +1,9 @@
 #include "apps/simulation/sites/site_drills.hpp"
 
+#include "apps/simulation/sites/lag_drills.hpp"
 #include "apps/simulation/sites/ring_audit.hpp"
 #include "apps/simulation/sites/site_faults.hpp"
 #include "apps/simulation/sites/site_settings.hpp"
-#include "apps/simulation/world/message_kinds.hpp"
 
 #include <fmt/format.h>
 
@@ -27,6 +27,9 @@ public:
 
   void run() {
     advance(seconds{2});
+    read_beside_local_quorum(w_, clients_);
+    if (!random_.one_in(4) && switch_to_local_amid_lag(w_, clients_))
+      return;
     auto zones = members_by_zone(w_);
     const auto& site = zones.at(member_at(w_, any_node())->zone);
     auto is_site = zones.size() > 1 && site.size() > 1;
@@ -37,8 +40,8 @@ public:
       lose_most_of(site);
     else if (dice == 3)
       break_link();
-    else if (dice < 6 && zones.size() > 1)
-      change_amid_lag();
+    else if (dice == 4 && zones.size() > 1)
+      change_amid_lag(w_, clients_, random_);
     else
       keep_away();
     bring_back();
@@ -66,6 +69,12 @@ private:
     cut_off(w_, site);
     clients_.expect_local_service(true);
     expect_no_move("a site is cut off");
+    for (auto flaps = random_.below(3); flaps > 0; --flaps) {
+      w_.heal_all();
+      advance(milliseconds{random_.between(200, 2000)});
+      cut_off(w_, site);
+      advance(seconds{3});
+    }
     clients_.expect_local_service(false);
   }
 
@@ -80,35 +89,33 @@ private:
     expect_no_move("one link is broken");
   }
 
-  /// Some nodes get no data from the others, but they hear heartbeats and rings.
-  void change_amid_lag() {
-    w_.trace("drill: replication lags");
-    std::vector<bool> lags(w_.nodes());
-    for (auto node : w_.members())
-      lags[node] = random_.one_in(3);
-    auto until = w_.now() + seconds{15};
-    w_.hold_messages([&w = w_, lags, until](size_t from, size_t to, message_kind what) {
-      auto is_data = what == message_kind::apply || what == message_kind::sync_page || what == message_kind::read;
-      return is_data && lags[to] && !lags[from] ? until - w.now() : sim_time{};
-    });
-    advance(seconds{6});
-    w_.order(0, {topology_order::kind::plan, {random_site_change(w_, random_)}, {}}, [&w = w_](const std::string&) {
-      w.order(0, {topology_order::kind::commit, {}, {}}, [](const std::string&) {});
-    });
-    w_.run_until(until);
-    w_.hold_messages({});
-  }
-
-  /// The node goes on behind a cut, or dies there with writes that only it has, or dies at once.
-  void take_out(size_t node) {
-    absent_.insert(member_at(w_, node)->id);
+  /// The nodes go on behind a cut, or die there with writes that only they have, or die at once.
+  void take_out(const std::vector<size_t>& nodes) {
     auto dice = random_.below(4);
     if (dice > 0)
-      cut_off(w_, {node});
+      cut_off(w_, nodes);
+    clients_.write_probes(nodes);
     if (dice == 1)
       advance(seconds{3});
-    if (dice < 2)
-      w_.crash_process(node);
+    for (auto node : nodes) {
+      absent_.insert(member_at(w_, node)->id);
+      if (dice < 2)
+        w_.crash_process(node);
+    }
+  }
+
+  /// The remaining members read what the absent ones wrote last. Then a session writes at the new owners, forgets those
+  /// writes, and visits the absent members, which may still take themselves for owners.
+  void cross_the_cut() {
+    auto away = w_.nodes_where([this](size_t n) { return w_.member(n) && absent_.count(member_at(w_, n)->id) > 0; });
+    auto remaining = members_except(w_, away);
+    clients_.read_probes(remaining);
+    clients_.write_probes(remaining);
+    advance(seconds{2});
+    clients_.read_probes({remaining.front()});
+    advance(milliseconds{500});
+    clients_.read_probes(away);
+    advance(milliseconds{500});
   }
 
   size_t absent_owners() const {
@@ -125,18 +132,21 @@ private:
 
   void keep_away() {
     w_.trace("drill: members stay absent");
-    take_out(any_node());
-    if (random_.one_in(2)) { // A second member goes during the first change, or after it.
+    const auto& row = ring().owners[random_.below(ring().partitions())];
+    auto is_pair = row.size() > 2 && random_.one_in(3); // Two owners of a partition can be a write quorum.
+    take_out(is_pair ? std::vector{w_.index_of(row[0]), w_.index_of(row[1])} : std::vector{any_node()});
+    if (!is_pair && random_.one_in(2)) { // A second member goes during the first change, or after it.
       if (random_.one_in(3))
         expect_live_copies();
       else
         w_.run_until([this] { return ring().joint(); }, 2 * w_.cluster().vacate_after);
-      take_out(any_node());
+      take_out({any_node()});
     }
     expect_live_copies();
     if (ring().last_vacating == 0)
       return;
-    advance(milliseconds{random_.below(12'000)}); // Sessions forget their pasts, and tombstones become due.
+    cross_the_cut();
+    advance(milliseconds{random_.below(9000)}); // Sessions forget their pasts, and tombstones become due.
     bring_back();
     auto has_places_for_all = ring().members.size() <= ring().partitions();
     if (random_.one_in(2) && has_places_for_all) // Otherwise the members return amid other faults.

@@ -1,10 +1,10 @@
 // A drill is one outage in a cluster that is otherwise well, so it can also check what the cluster must do meanwhile.
 //
-//   a site is cut off      local requests succeed on both sides, and nothing moves
+//   a site is cut off      local requests succeed on both sides, also while the link flaps, and nothing moves
 //   most of a site dies    nothing moves
 //   one link breaks        nothing moves
 //   members stay absent    all partitions get N live copies, and each member gets a share again when it is back
-//   replication lags       an operator changes zones and quorums; the checkers of the history find stale reads
+//   replication lags       no read is stale (lag_drills.hpp)
 #pragma once
 
 #include "apps/simulation/sites/site_clients.hpp"

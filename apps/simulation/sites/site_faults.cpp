@@ -22,7 +22,10 @@ public:
       begin();
     });
   }
-  void end() override { s_.w.heal_all(); }
+  void end() override {
+    s_.w.heal_all();
+    set_all_disks(protocol::disk_level::ample);
+  }
 
   void strike() override {
     auto at = s_.any_member();
@@ -30,11 +33,15 @@ public:
       return;
     switch (s_.random.below(6)) {
     case 0:
-      return heal_later(cut_off(s_.w, members_by_zone(s_.w).at(member_at(s_.w, *at)->zone)));
+      return cut_site(members_by_zone(s_.w).at(member_at(s_.w, *at)->zone));
     case 1:
       return heal_later(cut_off(s_.w, {*at}, {s_.other(*at)}));
     case 2:
       return carry_out(*at, random_site_change(s_.w, s_.random));
+    case 3:
+      if (*at != s_.fragile && may_take_disk() && can_spare_a_member())
+        return remove_on_full_disks(*at);
+      [[fallthrough]];
     default:
       if (s_.w.now() >= absent_until_)
         keep_away(s_.random.one_in(3) ? s_.fragile : *at);
@@ -44,6 +51,15 @@ public:
 private:
   void heal_later(std::function<void()> heal) {
     s_.after(milliseconds{s_.random.between(1000, 20'000)}, std::move(heal));
+  }
+
+  /// Half of the links that return fail again, while the sites are still catching up.
+  void cut_site(const std::vector<size_t>& site) {
+    heal_later([this, site, heal = cut_off(s_.w, site)] {
+      heal();
+      if (s_.random.one_in(2))
+        s_.after_unless_over(milliseconds{s_.random.between(200, 2000)}, [this, site] { cut_site(site); });
+    });
   }
 
   void order(size_t at, topology_order::kind what) {
@@ -81,12 +97,38 @@ private:
     auto at = s_.any_member();
     if (!at || !s_.may_strike())
       return;
-    if (node == s_.fragile && s_.disks_left > 0 && s_.disk_may_be_lost() && !s_.began_without)
+    if (node == s_.fragile && may_take_disk())
       return take_disk(*at);
     if (s_.random.one_in(3))
       order(*at, topology_order::kind::cancel);
     else if (s_.random.one_in(2))
       keep_away(*at);
+  }
+
+  bool may_take_disk() const { return s_.disks_left > 0 && s_.disk_may_be_lost() && !s_.began_without; }
+
+  bool can_spare_a_member() const {
+    const auto& ring = s_.w.newest_ring();
+    auto staying = std::count_if(ring.members.begin(), ring.members.end(), [](const auto& m) { return m.stays(); });
+    return staying > 3 && std::all_of(ring.buckets.begin(), ring.buckets.end(),
+                                      [staying](const auto& b) { return std::max(b.n, b.beside().n) < staying; });
+  }
+
+  void set_all_disks(protocol::disk_level level) {
+    for (size_t n = 0; n < s_.w.nodes(); ++n)
+      s_.w.set_disk_level(n, level);
+  }
+
+  /// The removal cannot copy, so it fences the dead member. An operator tries to cancel it before or after that.
+  void remove_on_full_disks(size_t at) {
+    s_.w.trace("a member is removed on full disks");
+    --s_.disks_left;
+    s_.lose_disk(s_.fragile);
+    s_.dead = s_.fragile;
+    set_all_disks(protocol::disk_level::exhausted);
+    carry_out(at, protocol::remove_node{member_at(s_.w, s_.fragile)->name});
+    s_.after(milliseconds{s_.random.between(1000, 15'000)}, [this, at] { order(at, topology_order::kind::cancel); });
+    s_.after_unless_over(milliseconds{12'000}, [this] { set_all_disks(protocol::disk_level::ample); });
   }
 
   /// The member returns with a new disk, or an operator removes it.

@@ -1,4 +1,5 @@
-// The faults that --sites adds: cut sites and links, long absences, and operators who change zones and quorums.
+// The faults that --sites adds: cut sites and links, long absences, removals on full disks, and changes of zones and
+// quorums.
 #pragma once
 
 #include "apps/simulation/faults/fault_kinds.hpp"

@@ -36,6 +36,10 @@ std::map<std::string, std::vector<size_t>> members_by_zone(const world& w) {
   return zones;
 }
 
+std::vector<size_t> members_except(const world& w, const std::vector<size_t>& nodes) {
+  return w.nodes_where([&](size_t n) { return w.member(n) && std::count(nodes.begin(), nodes.end(), n) == 0; });
+}
+
 const protocol::member* member_at(const world& w, size_t node) {
   return w.newest_ring().find(w.cluster().nodes[node].name);
 }

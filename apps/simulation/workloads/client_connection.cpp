@@ -140,7 +140,6 @@ void client_connection::take_session(client_request& r) {
   r.seen.of_key = seen.excerpt(vnode_of(r), r.key).encode();
 }
 
-/// Resumes the session from a token of the last node that could tell its cluster from others.
 void client_connection::carry_session() {
   std::string why;
   auto here = w_.founding(node_);

@@ -31,6 +31,8 @@ public:
   /// Opens a new connection to some node.
   void move();
   void use(size_t node) { node_ = node; }
+  /// Resumes the session from a token of the last node that could tell its cluster from others.
+  void carry_session();
   size_t node() const { return node_; }
   /// Clients know of new members soon, and of removed ones for as long as those run.
   size_t some_node();
@@ -46,7 +48,6 @@ private:
   world::submission submission_of(const waiting& x, client_request r);
   void lose_patience(const waiting& x);
   void take_session(client_request& r);
-  void carry_session();
   bool in_session(const client_request& r) const;
   vnode_id vnode_of(const client_request& r) const;
   void trace(size_t operation);
