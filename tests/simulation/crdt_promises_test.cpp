@@ -60,6 +60,16 @@ TEST_F(CrdtPromises, AnIncrementEndsAtTheDeadlineThatItWasShown) {
   EXPECT_EQ(verdict_on_read(1100, "2"), "expiring content ends");
 }
 
+TEST_F(CrdtPromises, AConcurrentTotalShowsAnIncrementUntilItsExpiryArrives) {
+  write_at(1000, "incrby 1;pexpire 100");
+  received = {};
+  received.add(dot{8, 1}); // The next write gets the second dot, and has not received the first.
+  write_at(1000, "incrby 2;pexpiretime", -1);
+  EXPECT_EQ(verdict_on_read(1100, "3"), "");
+  received.add(dot{7, 1});
+  EXPECT_EQ(verdict_on_read(1100, "3"), "expiring content ends");
+}
+
 TEST_F(CrdtPromises, ARemovalTakesWhatItWasShownAndNothingLater) {
   write_at(1000, "incrby 1");
   write_at(1010, "get;del");

@@ -145,9 +145,17 @@ private:
     return until;
   }
 
+  /// The total of a concurrent increment can include this one, and reach a replica before the expiry that came with it.
+  bool may_outrun_its_expiry(const story_write& x) const {
+    return is_counter() && x.latest != 0 && !has_received(read_, x) &&
+           std::any_of(writes_.begin(), writes_.end(), [&](const story_write& w) {
+             return w.op != x.op && !w.adds.empty() && !w.precedes(x) && !has_received(*w.op, x);
+           });
+  }
+
   /// An owner that never saw an expiry keeps its total, so only a field is bound by an expiry that it got later.
   uint64_t ends_by(const story_write& x) const {
-    auto end = x.promised != 0 ? x.promised : no_deadline;
+    auto end = x.promised != 0 && !may_outrun_its_expiry(x) ? x.promised : no_deadline;
     for (const auto& w : expiries_)
       if (!is_counter() && has_received(*w.op, x) && has_received(read_, w))
         end = std::min(end, w.latest);
