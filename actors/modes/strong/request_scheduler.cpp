@@ -434,6 +434,8 @@ void request_scheduler::on_time(lease_instant now) {
       if (x->primary()->home().give_up_if(has_ended))
         held_.wake(*x);
     }
+  for (const auto& [id, x] : sliced_.all())
+    held_.find(id)->primary()->on_long_request(x->request.command.id, x->began, now);
   if (const auto* script = sliced_.script_in_the_way())
     for (const auto& x : waiting_.take_if([](const auto& y) { return y.needs_slices && has_script(y.command.what); }))
       answers_.refuse(x, errc::busy, long_scripts::busy_text(script->is_function));

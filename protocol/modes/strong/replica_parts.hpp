@@ -90,6 +90,11 @@ struct replica_parts {
   commands::collection_support support_of(stored_format::id format) const {
     return settings.formats != nullptr ? settings.formats->at(format).support : commands::collection_support::enabled;
   }
+  /// True if every member has been seen with first_with_lock_modes. A downgrade can make it false again.
+  bool members_know_lock_modes() const {
+    static_assert(stored_formats[stored_format::periods].first_version == first_with_lock_modes);
+    return support_of(stored_format::periods) != commands::collection_support::refused;
+  }
   /// The options of the next request, whose random choices differ from those of the last.
   commands::keyspace_options next_options() {
     auto next = options();

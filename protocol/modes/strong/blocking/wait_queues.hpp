@@ -54,6 +54,10 @@ public:
   bool has_to_wait(const wait_ticket& ticket, const arguments& args, request_id attempt);
   /// The youngest of the older clients that have an open offer for the key.
   std::optional<wait_ticket> older_offer(const wait_ticket& ticket, const std::string& key) const;
+  bool has_offer(const wait_ticket& ticket) const {
+    auto x = waiters_.find(ticket);
+    return x != waiters_.end() && x->second.offered;
+  }
   /// An order behind that of every waiter, also of those that got theirs from another partition.
   uint64_t next_order();
   std::vector<request_id> take_released() { return std::exchange(released_, {}); }

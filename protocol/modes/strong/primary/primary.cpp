@@ -188,8 +188,16 @@ void primary::exchange_transactions(lease_instant now) {
                                                   : for_others_.push_back(std::move(m));
 }
 
+void primary::on_long_request(request_id id, lease_instant began, lease_instant now) {
+  constexpr tunable_time short_max{std::chrono::milliseconds{50}, 1, 40};
+  if (now >= began + short_max())
+    participant_.begin_pause({began, home_.is_running() ? home_.attempt_of(id) : std::nullopt});
+}
+
 void primary::step_transactions(wall_time wall, lease_instant now, request_budget& budget) {
   assert(serves() && !keys_.open.is_flushing()); // A lease may have ended since the caller checked it.
+  if (participant_.pause() && !home_.is_running())
+    participant_.end_pause();
   exchange_transactions(now);
   if (participant_.step(wall, now, budget))
     make_offers(nullptr, wall, now);
@@ -275,6 +283,9 @@ void primary::on_time(lease_instant now, const log_leader::send_fn& send) {
   home_.on_tick();
   if (serves())
     driver_.on_time(now);
+  if (participant_.pause()) // There may be no step for long, and withdrawals must not wait for one.
+    for (const auto& m : driver_.take_answers())
+      home_.on_answer(m);
 }
 
 void primary::on_link(node_id node, bool linked, lease_instant now) {

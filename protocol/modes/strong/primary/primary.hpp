@@ -63,8 +63,13 @@ public:
   // Requests across partitions.
   /// Neither reads nor changes keys.
   void on_transaction(transaction_message m, lease_instant now);
-  bool has_transaction_work() const { return !outbox_.empty() || participant_.has_work() || driver_.has_answers(); }
-  /// One step of that work. If the budget throws, the next call repeats it. @pre may_begin()
+  bool has_transaction_work() const {
+    return !outbox_.empty() || participant_.has_work() || driver_.has_answers() ||
+           (participant_.pause() && !home_.is_running());
+  }
+  /// Called before each tick while a request is between two slices. The next step outside of it ends the pause.
+  void on_long_request(request_id id, lease_instant began, lease_instant now);
+  /// One step of the work for attempts. If the budget throws, the next call repeats it. @pre may_begin()
   void step_transactions(wall_time wall, lease_instant now, request_budget& budget);
   /// True while a message is to be sent, now or after a commit.
   bool has_transactions() const {

@@ -7,6 +7,8 @@
 
 #include "base/pause_point.hpp"
 
+#include <algorithm>
+
 namespace crema::protocol::strong {
 
 namespace {
@@ -124,6 +126,10 @@ remote_waiter get_waiter(payload_reader& in) {
   return x;
 }
 
+partition_changes get_limits(payload_reader& in) {
+  return {in.varint(), in.flag(), in.flag(), in.up_to(commands::free_space::none)};
+}
+
 /// A buffer that grew by itself would be copied without a pause.
 size_t estimated_bytes_of(const partition_changes& x) {
   constexpr size_t framing_bytes = 24;
@@ -210,7 +216,7 @@ std::string encode(partition_changes x) {
 
 std::optional<partition_changes> decode_partition_changes(std::string_view bytes, bool only_limits) {
   payload_reader in{bytes};
-  partition_changes x{in.varint(), in.flag(), in.flag(), in.up_to(commands::free_space::none)};
+  auto x = get_limits(in);
   in.only_checks = only_limits;
   std::optional<entry> skipped;
   for (auto count = in.varint(); count > 0 && in.ok(); --count) {
@@ -221,6 +227,22 @@ std::optional<partition_changes> decode_partition_changes(std::string_view bytes
   in.get(x.garbage);
   in.get(x.events);
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
+}
+
+std::vector<std::string_view> changed_keys_in(std::string_view bytes) {
+  payload_reader in{bytes};
+  in.only_checks = true;
+  get_limits(in);
+  std::vector<std::string_view> keys;
+  std::optional<entry> skipped;
+  for (auto count = in.varint(); count > 0 && in.ok(); --count) {
+    pause_point();
+    keys.push_back(in.bytes());
+    in.get(skipped);
+  }
+  if (!std::is_sorted(keys.begin(), keys.end()))
+    std::sort(keys.begin(), keys.end());
+  return keys;
 }
 
 } // namespace crema::protocol::strong

@@ -53,5 +53,7 @@ std::optional<record_query> decode_record_query(std::string_view bytes);
 std::optional<record_answer> decode_record_answer(std::string_view bytes);
 /// @param only_limits the lists are checked, but not copied.
 std::optional<partition_changes> decode_partition_changes(std::string_view bytes, bool only_limits = false);
+/// The sorted keys of encoded changes, as far as they decode.
+std::vector<std::string_view> changed_keys_in(std::string_view bytes);
 
 } // namespace crema::protocol::strong

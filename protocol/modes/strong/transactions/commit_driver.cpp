@@ -2,6 +2,7 @@
 
 #include "protocol/modes/strong/transactions/participant.hpp"
 
+#include <algorithm>
 #include <cassert>
 
 namespace crema::protocol::strong {
@@ -32,7 +33,7 @@ attempt_id commit_driver::begin_again(attempt_id old) {
   auto& before = attempts_.at(old);
   auto yielded = std::move(before.yielded);
   auto id = add(before.age);
-  attempts_.at(id).withdrawals = before.withdrawals;
+  attempts_.at(id).past = before.past;
   end(old);
   if (yielded) {
     transaction_message m{message_kind::lock, id, yielded->first};
@@ -42,6 +43,26 @@ attempt_id commit_driver::begin_again(attempt_id old) {
     attempts_.at(id).is_queued = true;
   }
   return id;
+}
+
+void commit_driver::queue_next(attempt_id id, partition_id at, lock_set locks) {
+  attempts_.at(id).yielded.emplace(at, std::move(locks));
+}
+
+bool commit_driver::upgrade_at_home(attempt_id id, const std::vector<std::string_view>& changed) {
+  auto& x = attempts_.at(id);
+  lock_set contended{keys_.locks.upgrade({x.age, id}, changed)};
+  if (contended.empty())
+    return true;
+  on_failed_upgrade(x, contended);
+  queue_next(id, id.home, std::move(contended));
+  return false;
+}
+
+void commit_driver::on_failed_upgrade(running_attempt& x, const lock_set& contended) {
+  x.past.failed_upgrades += x.yielded ? 0 : 1;
+  for (const auto& key : contended.keys)
+    contended_.add(key);
 }
 
 void commit_driver::lock(attempt_id id, partition_id at, lock_set locks, std::string query) {
@@ -146,14 +167,17 @@ void commit_driver::on_answer(running_attempt& x, transaction_message m) {
   from.calls.pop_front();
   from.heard.reset();
   from.silent.reset();
+  from.busy.reset();
   if (m.what == message_kind::granted) {
     from.grant = m.grant;
   } else if (m.what == message_kind::vote) {
     from.may_hold = from.is_prepared = asked == message_kind::prepare;
   } else {
     from.calls.clear();
+    if (m.what == message_kind::yield && asked == message_kind::prepare)
+      on_failed_upgrade(x, m.locks);
     if (m.what == message_kind::yield)
-      x.yielded.emplace(m.participant, std::move(m.locks));
+      x.yielded.emplace(m.participant, m.locks);
   }
   if (m.what == message_kind::granted && std::exchange(x.is_queued, false)) {
     for (auto& other : x.callees)
@@ -164,24 +188,54 @@ void commit_driver::on_answer(running_attempt& x, transaction_message m) {
   }
 }
 
-/// An attempt that waits for an unavailable partition yields, so that its locks do not stop the other partitions.
-/// The timeout doubles each time, so that slow partitions cannot starve a request.
-void commit_driver::withdraw_if_stalled(running_attempt& x, lease_instant now) {
-  constexpr tunable_time first_timeout{std::chrono::milliseconds{500}, 20, 400};
-  constexpr unsigned withdrawals_max = 3;
-  if (x.is_queued || x.yielded || x.withdrawals == withdrawals_max)
+bool commit_driver::is_long(attempt_id id) const {
+  const auto& pause = own_.pause();
+  return pause && pause->attempt == id;
+}
+
+/// A queued attempt holds nothing, but its place in the line keeps younger ones from the other keys that it wants.
+std::optional<partition_id> commit_driver::busy_for(attempt_id id, const running_attempt& x) const {
+  if (own_.pause() && !is_long(id) && !x.is_queued && !planted(bug::paused_home_keeps_locks))
+    return id.home;
+  for (const auto& [at, to] : x.callees)
+    if (to.busy)
+      return to.busy;
+  return std::nullopt;
+}
+
+/// The timeouts double with each withdrawal, so that neither slow partitions nor a series of long requests can starve a
+/// request. They also grow with the work that would be lost, or two long requests would abort each other for ever.
+void commit_driver::withdraw_if_stalled(attempt_id id, running_attempt& x, lease_instant now) {
+  constexpr tunable_time silence_timeout{std::chrono::milliseconds{500}, 20, 400};
+  constexpr tunable_time stall_timeout{std::chrono::milliseconds{100}, 5, 100};
+  constexpr unsigned doublings_max = 12;
+  if (x.yielded)
     return;
-  for (const auto& [at, to] : x.callees) {
-    if (!to.is_awaited() || to.calls.front().what != message_kind::lock)
-      continue;
-    auto factor = (to.sequence > 1 ? 4 : 1) << x.withdrawals; // Later calls have more work to lose.
-    if ((to.silent && x.withdrawals == 0) || now >= to.heard.value_or(now) + factor * first_timeout()) {
-      ++x.withdrawals;
-      auto yield = to.calls.front();
-      yield.what = message_kind::yield;
-      return on_answer(x, std::move(yield));
-    }
+  auto factor = 1 << std::min(x.past.withdrawals, doublings_max);
+  auto since = std::exchange(x.stalled_since, std::nullopt).value_or(now);
+  auto is_overdue = now >= since + (factor - 1) * stall_timeout() + 2 * x.past.longest_run;
+  if (auto busy = busy_for(id, x)) {
+    x.stalled_since = since;
+    if (is_overdue)
+      return withdraw(id, x, *busy, {});
   }
+  for (const auto& [at, to] : x.callees) {
+    if (x.is_queued || !to.is_awaited() || to.calls.front().what != message_kind::lock)
+      continue;
+    if (to.silent)
+      x.stalled_since = since;
+    auto timeout = (to.sequence > 1 ? 4 : 1) * factor * silence_timeout(); // Later calls have more work to lose.
+    if ((to.silent && is_overdue) || now >= to.heard.value_or(now) + timeout)
+      return withdraw(id, x, at, to.calls.front().locks);
+  }
+}
+
+/// The locks stay until home takes the answer. If the attempt commits before that, the answer has no effect.
+void commit_driver::withdraw(attempt_id id, running_attempt& x, partition_id awaited, lock_set locks) {
+  assert(decisions_.count(id) == 0);
+  ++x.past.withdrawals;
+  x.yielded.emplace(awaited, std::move(locks));
+  answers_.emplace_back(transaction_message{message_kind::restart, id, awaited}).busy = awaited;
 }
 
 /// A deposed primary does not know the attempts of its successors.
@@ -192,6 +246,8 @@ void commit_driver::on_ask(const transaction_message& m, lease_instant now) {
   if (auto decided = decisions_.find(m.attempt); decided != decisions_.end()) {
     told.what = decided->second.is_committed ? message_kind::commit : message_kind::running;
     told.silent = m.attempt.home; // Its commit has not come in time.
+    if (planted(bug::withdraws_after_decision) && (!decided->second.is_committed || own_.pause()))
+      told.what = message_kind::abort;
   } else if (auto x = attempts_.find(m.attempt); x != attempts_.end() && !planted(bug::aborted_attempt_runs)) {
     if (auto& from = x->second.callees[m.participant]; from.is_awaited()) {
       from.heard = now;
@@ -199,9 +255,14 @@ void commit_driver::on_ask(const transaction_message& m, lease_instant now) {
       // A sender without a lease may be deposed, and its successor needs the call.
       if (from.calls.front().sequence == m.sequence && m.silent != m.participant)
         from.sent = now;
+      from.busy = from.calls.front().sequence == m.sequence ? m.busy : std::nullopt;
+      if (from.busy)
+        withdraw_if_stalled(m.attempt, x->second, now);
     }
     told.what = message_kind::running;
     told.silent = silent_for(m.attempt, now);
+    if (is_long(m.attempt))
+      told.busy = m.attempt.home;
   } else if (m.attempt.term < keys_.replica.place.roles.term && !has_fenced_earlier_terms()) {
     return;
   }
@@ -237,7 +298,9 @@ void commit_driver::on_time(lease_instant now) {
     return now >= *sent + resend_after() + travel_time_of(bytes);
   };
   for (auto& x : attempts_) {
-    withdraw_if_stalled(x.second, now);
+    if (const auto& pause = own_.pause(); pause && pause->attempt == x.first)
+      x.second.past.longest_run = std::max<std::chrono::nanoseconds>(x.second.past.longest_run, now - pause->began);
+    withdraw_if_stalled(x.first, x.second, now);
     for (auto& [at, to] : x.second.callees)
       if (to.is_awaited()) {
         to.heard = to.heard.value_or(now);

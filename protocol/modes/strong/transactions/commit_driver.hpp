@@ -6,10 +6,12 @@
 //   * No participant hears of a commit before the commit record is committed.
 //   * The commit record stays until every participant has committed the changes. Without one, an ended attempt has
 //     aborted.
+//   * An undecided attempt that waits for a busy or silent partition withdraws: it releases its locks everywhere.
 #pragma once
 
 #include "base/lease_clock.hpp"
 #include "base/tunable.hpp"
+#include "protocol/modes/strong/transactions/contended_writes.hpp"
 #include "protocol/modes/strong/transactions/transaction_message.hpp"
 
 #include <chrono>
@@ -33,11 +35,19 @@ public:
   /// Begins the next attempt of a request, after the answer `yield` or `restart`. No pause is needed: the calls of the
   /// new attempt are held back until it has the locks that the old one had to yield. Ends the old attempt.
   attempt_id begin_again(attempt_id old);
+  /// Names the locks for which the attempt after this one has to queue.
+  void queue_next(attempt_id id, partition_id at, lock_set locks);
+  /// Upgrades the attempt's locks at home. @returns false if it has to begin again.
+  bool upgrade_at_home(attempt_id id, const std::vector<std::string_view>& changed);
+  /// The failed upgrades of this attempt and the earlier ones of its request.
+  unsigned failed_upgrades(attempt_id id) const { return attempts_.at(id).past.failed_upgrades; }
+  contended_writes& contended() { return contended_; }
   // These three are calls. @pre the attempt has not ended.
   void lock(attempt_id id, partition_id at, lock_set locks, std::string query);
   void prepare(attempt_id id, partition_id at, std::string changes);
   void confirm(attempt_id id, partition_id at);
   /// The answers to calls: granted, vote, refused, unavailable, yield or restart. The attempt may have ended since.
+  /// A withdrawal is a `restart` whose `busy` names the awaited partition.
   transaction_outbox take_answers() { return std::exchange(answers_, {}); }
   /// Adds the commit record to the open entry, and ends the attempt. The caller adds home's changes and the reply in
   /// the same step. @pre every other partition that was passed to lock() has voted on a prepare.
@@ -70,18 +80,23 @@ private:
     uint64_t sequence = 0;
     position grant;
     std::optional<lease_instant> sent, heard; // Set at the first tick after a call.
-    std::optional<partition_id> silent;
+    std::optional<partition_id> silent, busy;
     bool is_prepared = false, may_hold = false;
     bool must_vote = false; // Set by lock(). The attempt may never use the locks that begin_again() has queued for.
 
     bool is_awaited() const { return may_hold && !calls.empty(); }
+  };
+  struct request_history {
+    unsigned withdrawals = 0, failed_upgrades = 0;
+    std::chrono::nanoseconds longest_run{};
   };
   struct running_attempt {
     attempt_age age;
     std::map<partition_id, callee> callees{};
     bool is_queued = false; // Its first call waits for the yielded locks, and the others are held back.
     std::optional<std::pair<partition_id, lock_set>> yielded{};
-    unsigned withdrawals = 0; // Counts those of the request's earlier attempts too.
+    std::optional<lease_instant> stalled_since{};
+    request_history past{};
   };
   struct decision {
     std::string record_name;
@@ -94,7 +109,11 @@ private:
   void call(transaction_message m, std::string data);
   void send_first(callee& to);
   void on_answer(running_attempt& x, transaction_message m);
-  void withdraw_if_stalled(running_attempt& x, lease_instant now);
+  void on_failed_upgrade(running_attempt& x, const lock_set& contended);
+  bool is_long(attempt_id id) const;
+  std::optional<partition_id> busy_for(attempt_id id, const running_attempt& x) const;
+  void withdraw_if_stalled(attempt_id id, running_attempt& x, lease_instant now);
+  void withdraw(attempt_id id, running_attempt& x, partition_id awaited, lock_set locks);
   void on_ask(const transaction_message& m, lease_instant now);
   void log_decision(attempt_id id, const std::set<partition_id>& participants);
   bool has_fenced_earlier_terms();
@@ -104,6 +123,7 @@ private:
   const participant& own_;
   transaction_outbox& out_;
   transaction_outbox answers_;
+  contended_writes contended_;
   std::map<attempt_id, running_attempt> attempts_;
   std::map<attempt_id, decision> decisions_;
   std::list<std::pair<position, attempt_id>> unannounced_;

@@ -5,6 +5,11 @@
 
 namespace crema::protocol::strong {
 
+fetched_records::fetched_records(commit_driver& driver, const partition_settings& home, attempt_id id, bool is_shared,
+                                 record_query blank)
+    : driver_(driver), home_(home), id_(id), is_shared_(is_shared), is_exclusive_(driver.failed_upgrades(id) >= 2),
+      blank_(std::move(blank)) {}
+
 fetched_records::key_slot& fetched_records::slot_of(const std::string& name, bool takes_lock) {
   auto [slot, is_new] = keys_.try_emplace(name);
   if (!is_new)
@@ -57,8 +62,11 @@ void fetched_records::ask(partition_id at, wishes& x) {
   size_t bytes = 0;
   for (auto slot : x.keys) {
     bytes += query.keys.emplace_back(slot->first).size();
+    // A crowd of idle workers must not take turns because one of them has found a job.
+    auto is_upgradable = !is_shared_ && !is_exclusive_ && !slot->second.is_written &&
+                         (blank_.waiter || !driver_.contended().has(slot->first));
     if (slot->second.takes_lock)
-      locks.keys.push_back(slot->first);
+      (is_upgradable ? locks.upgradable : locks.keys).push_back(slot->first);
     if (query.keys.size() == items_max() || bytes > name_bytes_max)
       break;
   }
@@ -75,6 +83,8 @@ void fetched_records::ask(partition_id at, wishes& x) {
 bool fetched_records::on_granted(partition_id at, std::string_view data) {
   auto told = decode_record_answer(data);
   auto& x = wanted_[at];
+  if (told && told->has_older_offer)
+    make_way(at, x);
   if (!told || told->has_older_offer || told->keys.size() > x.keys.size() || told->pages.size() > x.pages.size() ||
       told->replies.size() > x.commands.size())
     return false;
@@ -102,6 +112,33 @@ bool fetched_records::on_granted(partition_id at, std::string_view data) {
   return true;
 }
 
+/// A new client waits until the offers are claimed, as in one partition. A woken one has an element of its own coming.
+void fetched_records::make_way(partition_id at, const wishes& x) {
+  if (!blank_.waiter || blank_.waiter->ticket.order != wait_ticket::newcomer)
+    return;
+  lock_set locks;
+  locks.after_offers = true;
+  for (auto slot : x.keys)
+    locks.upgradable.push_back(slot->first);
+  driver_.queue_next(id_, at, std::move(locks));
+}
+
+bool fetched_records::upgrade(const std::map<partition_id, partition_changes>& changes) {
+  if (is_shared_)
+    return true;
+  std::vector<std::string_view> at_home;
+  for (auto& [name, slot] : keys_) {
+    pause_point();
+    auto part = changes.find(home_.partition_of(name));
+    auto is_changed = part != changes.end() && part->second.keys.count(name) > 0;
+    slot.is_written = slot.is_written || is_changed;
+    driver_.contended().on_use(name, is_changed);
+    if (is_changed && part->first == home_.partition)
+      at_home.emplace_back(name);
+  }
+  return driver_.upgrade_at_home(id_, at_home);
+}
+
 void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entry> holds) {
   if (auto head = head_with_tree(holds)) {
     head->numbers.tree_id = with_route(at, head->numbers.tree_id);
@@ -127,10 +164,10 @@ wall_time fetched_records::fix_time(wall_time wall) {
   return time_.emplace(ms != 0 ? ms : wall.ms, ms != 0);
 }
 
-void fetched_records::for_each_used_key(const std::function<void(const std::string&)>& visit) const {
+void fetched_records::for_each_used_key(const std::function<void(const std::string&, bool)>& visit) const {
   for (const auto& [name, slot] : keys_)
     if (slot.is_used)
-      visit(name);
+      visit(name, slot.is_written);
 }
 
 void fetched_records::free_keys() {

@@ -1,6 +1,8 @@
 // What one attempt has locked and fetched, and what it still wants. Each partition has one query under way at a time.
 //
-// Invariant: a key is fetched once, with its lock, so all runs of the attempt see the same value.
+// Invariants:
+//   * A key is fetched once, with its lock, so all runs of the attempt see the same value.
+//   * A request whose upgrades have failed twice locks every key exclusively, so readers cannot starve it.
 #pragma once
 
 #include "protocol/modes/strong/transactions/attempt_payloads.hpp"
@@ -13,10 +15,10 @@ namespace crema::protocol::strong {
 
 class fetched_records {
 public:
+  /// @param is_shared the attempt changes nothing.
   /// @param blank each query begins as a copy of it. `driver` and `home` outlive the records.
   fetched_records(commit_driver& driver, const partition_settings& home, attempt_id id, bool is_shared,
-                  record_query blank)
-      : driver_(driver), home_(home), id_(id), is_shared_(is_shared), blank_(std::move(blank)) {}
+                  record_query blank);
 
   attempt_id id() const { return id_; }
   bool is_shared() const { return is_shared_; }
@@ -27,8 +29,8 @@ public:
   const std::string* page(const std::string& name);
   /// The reply of a partition to a command. @param locks_all the command needs a lock on the whole partition.
   const reply* reply_to(partition_id at, const arguments& command, bool locks_all = false);
-  /// Asks for a key that no run has read yet.
-  void prefetch(const std::string& name) { slot_of(name, true); }
+  /// Asks for a key that no run has read yet. @param writes its lock is exclusive, and otherwise shared.
+  void prefetch(const std::string& name, bool writes) { slot_of(name, true).is_written |= writes; }
   void enter(partition_id at, remote_waiter waiter) { wanted_[at].waiter = std::move(waiter); }
 
   void send();
@@ -38,6 +40,10 @@ public:
   /// True if everything that was asked for has arrived.
   bool is_complete() const { return wanted_.empty(); }
 
+  /// Notes the changed keys, and upgrades their locks at home. The prepares upgrade the others.
+  /// @pre the attempt has not ended. @returns false if it has to begin again.
+  bool upgrade(const std::map<partition_id, partition_changes>& changes);
+
   /// The time of all runs, which the first call decides. It is before the next deadline of every fetched key.
   wall_time fix_time(wall_time wall);
   /// The partitions that have answered, each with the generation of the waiter that it has registered, if any.
@@ -45,7 +51,7 @@ public:
   uint64_t next_order() const { return next_order_; }
   bool has_run() const { return time_.has_value(); }
   /// Visits the keys that a run has read, or has tried to.
-  void for_each_used_key(const std::function<void(const std::string&)>& visit) const;
+  void for_each_used_key(const std::function<void(const std::string& name, bool is_written)>& visit) const;
   /// Frees the keys between pause points. @pre the attempt ends.
   void free_keys();
   /// True if the keys and replies take too much memory. Nothing more is fetched then.
@@ -55,7 +61,7 @@ public:
 private:
   struct key_slot {
     std::optional<entry> holds{};
-    bool has_arrived = false, is_used = false, takes_lock = true;
+    bool has_arrived = false, is_used = false, is_written = false, takes_lock = true;
   };
   using key_slots = std::map<std::string, key_slot>;
   using reply_slots = std::map<std::pair<partition_id, arguments>, std::optional<reply>>;
@@ -69,12 +75,13 @@ private:
 
   key_slot& slot_of(const std::string& name, bool takes_lock);
   void ask(partition_id at, wishes& x);
+  void make_way(partition_id at, const wishes& x);
   void on_key(partition_id at, key_slot& slot, std::optional<entry> holds);
 
   commit_driver& driver_;
   const partition_settings& home_;
   attempt_id id_;
-  bool is_shared_;
+  bool is_shared_, is_exclusive_;
   record_query blank_;
   key_slots keys_;
   fetched_pages pages_;

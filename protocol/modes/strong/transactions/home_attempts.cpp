@@ -106,18 +106,19 @@ void home_attempts::start(request_state& state, const turn& x) {
     blank.waiter = remote_waiter{state.courtesies < courtesies_max ? x.waiter->ticket : wait_ticket{0}};
   auto records = std::make_shared<fetched_records>(driver_, home(), state.attempt.id,
                                                    plan.only_reads && !state.has_written, std::move(blank));
-  auto prefetch = [&](const std::string& key) {
+  auto prefetch = [&](const std::string& key, bool writes) {
     x.budget.charge(commands::stored_read_units);
-    records->prefetch(key);
+    records->prefetch(key, writes);
   };
   state.collects_uses = keys_.replica.records_uses() && !plan.uses_all_keys;
-  for (const auto& key : plan.keys) {
-    prefetch(key);
+  for (size_t i = 0; i < plan.keys.size(); ++i) {
+    const auto& key = plan.keys[i];
+    prefetch(key, plan.writes[i]);
     if (keys_.replica.records_uses() && plan.uses_all_keys)
       records->reply_to(home().partition_of(key), internal::used(key));
   }
   for (const auto& key : plan.watched) {
-    prefetch(key);
+    prefetch(key, false);
     records->reply_to(home().partition_of(key), internal::watch({key}));
   }
   if (auto earlier = state.earlier)
@@ -145,6 +146,8 @@ void home_attempts::run(request_state& state, const turn& x) {
     return restart(state);
   }
   x.budget.close();
+  if (!records->upgrade(draft->changes))
+    return restart(state);
   take_draft(state, std::move(*draft), x);
 }
 

@@ -47,7 +47,11 @@ void lock_table::check(const std::string& name, bool writes) const {
     return other.attempt != acting_ && (writes ? is_exclusive || !planted(bug::shared_lock_ignored)
                                                : is_exclusive && owners_.at(other).is_prepared);
   };
-  if (any_overlapping(name, [&](const lock& x) { return std::any_of(x.holders.begin(), x.holders.end(), conflicts); }))
+  auto has_conflict = [&](const lock& x) {
+    return !x.holders.empty() && (writes || x.holders.begin()->second) && // Otherwise all holders share it.
+           std::any_of(x.holders.begin(), x.holders.end(), conflicts);
+  };
+  if (any_overlapping(name, has_conflict))
     throw lock_conflict{name.empty() ? lock_set{{}, true, !writes} : lock_set{{name}, false, !writes}};
 }
 
@@ -70,25 +74,28 @@ void lock_table::request(const owner& who, const lock_set& locks, bool holds_not
   auto& x = owners_[who];
   x.holds_nothing = holds_nothing;
   x.has_waited = x.is_called = false;
-  auto holds = [&](const std::string& name) {
-    return x.held.count(name) > 0 && (locks.shared || locks_.at(name).holders.at(who));
+  auto holds = [&](const std::string& name, bool is_shared) {
+    return x.held.count(name) > 0 && (is_shared || locks_.at(name).holders.at(who));
   };
-  auto holds_all = holds("");
-  auto want = [&](const std::string& name) {
+  auto want = [&](const std::string& name, bool is_shared) {
     pause_point();
-    if (holds(name))
+    if (holds(name, is_shared))
       return;
+    auto holds_all = holds("", is_shared);
     auto& one = locks_[name];
-    (holds_all ? one.holders : one.waiters)[who] |= !locks.shared;
+    (holds_all ? one.holders : one.waiters)[who] |= !is_shared;
     (holds_all ? x.held : x.wanted).insert(name);
     any_overlapping(name, [&](const lock& other) { // Younger waiters may have to yield now.
       mark_undecided(other.waiters.upper_bound(who), other.waiters.end());
       return false;
     });
   };
-  std::for_each(locks.keys.begin(), locks.keys.end(), want);
+  for (const auto& key : locks.keys)
+    want(key, locks.shared);
+  for (const auto& key : locks.upgradable)
+    want(key, true);
   if (locks.whole_partition)
-    want("");
+    want("", locks.shared);
   undecided_.insert(who);
 }
 
@@ -152,14 +159,46 @@ void lock_table::grant(const owner& who) {
   x.wanted.clear();
 }
 
-lock_set lock_table::prepare(const owner& who) {
+/// Younger attempts may share a lock for which an older reader waits. If they could also upgrade it, it might starve.
+std::vector<std::string> lock_table::upgrade(const owner& who, const std::vector<std::string_view>& changed) {
+  auto is_contended = [&who](const lock& x) {
+    auto first = x.waiters.begin();
+    return x.holders.size() > x.holders.count(who) ||
+           (first != x.waiters.end() && first->first < who && !first->second);
+  };
+  std::vector<std::string> contended;
+  for (auto key : changed) {
+    pause_point();
+    auto one = locks_.find(key);
+    if (one == locks_.end()) // A flush has locked the whole partition instead.
+      continue;
+    auto own = one->second.holders.find(who);
+    if (own == one->second.holders.end() || own->second)
+      continue;
+    if (any_overlapping(one->first, is_contended) && !planted(bug::lock_not_upgraded)) {
+      contended.push_back(one->first);
+    } else {
+      own->second = true;
+      note_change(one->first);
+    }
+  }
+  return contended;
+}
+
+lock_set lock_table::prepare(const owner& who, const std::vector<std::string_view>& changed) {
   auto& x = owners_[who];
   assert(!who.is_local() && x.wanted.empty());
   x.is_prepared = true;
   lock_set all{{}, x.held.count("") > 0};
-  all.keys.reserve(x.held.size());
-  for (auto name = x.held.upper_bound(""); name != x.held.end(); ++name)
-    pause_point(all.keys.emplace_back(*name).size());
+  all.keys.reserve(changed.size());
+  for (auto name = x.held.upper_bound(""); name != x.held.end(); ++name) {
+    auto is_changed = std::binary_search(changed.begin(), changed.end(), std::string_view{*name});
+    auto& is_exclusive = locks_.at(*name).holders.at(who);
+    assert(is_exclusive || !is_changed);
+    if (std::exchange(is_exclusive, is_changed) != is_changed)
+      note_change(*name);
+    pause_point((is_changed ? all.keys : all.upgradable).emplace_back(*name).size());
+  }
   return all;
 }
 
@@ -226,6 +265,19 @@ std::vector<attempt_id> lock_table::blockers_of(const owner& who) const {
     });
   }
   return holders;
+}
+
+bool lock_table::waits_for(const owner& who, const owner& holder) const {
+  auto waiter = owners_.find(who);
+  auto is_held = [&](const std::string& name) {
+    auto is_exclusive = locks_.at(name).waiters.at(who);
+    return any_overlapping(name, [&](const lock& x) {
+      auto held = x.holders.find(holder);
+      return held != x.holders.end() && (is_exclusive || held->second);
+    });
+  };
+  return waiter != owners_.end() && who.attempt != holder.attempt &&
+         std::any_of(waiter->second.wanted.begin(), waiter->second.wanted.end(), is_held);
 }
 
 size_t lock_table::waiters() const {

@@ -4,6 +4,7 @@
 //   * Conflicting locks have one holder.
 //   * Waiters are served oldest first, so nobody starves.
 //   * An attempt that holds locks waits only for younger or prepared attempts, so there is no deadlock.
+//   * An upgrade never waits, because its attempt may be prepared at another partition.
 //
 // A request within the partition takes no locks. It may read every key that is not prepared, because the holder cannot
 // have committed yet. If it has to wait, it stands in line like an attempt that holds nothing.
@@ -65,8 +66,11 @@ public:
   /// Decides on the waiters for whom something has changed. A local request keeps its place until release().
   std::vector<verdict> take_verdicts();
   bool has_verdicts() const { return !undecided_.empty() || !changed_.empty() || !releasing_.empty(); }
-  /// Marks the locks of the owner as prepared. @pre it is an attempt, and waits for no lock. @returns the locks.
-  lock_set prepare(const owner& who);
+  /// Makes the owner's locks on these keys exclusive. @returns the keys for which another owner prevents that.
+  std::vector<std::string> upgrade(const owner& who, const std::vector<std::string_view>& changed);
+  /// Marks the locks of the owner as prepared, and shares those of unchanged keys. @returns the locks.
+  /// @pre it is an attempt, waits for no lock, and has upgraded the `changed` keys, which are sorted.
+  lock_set prepare(const owner& who, const std::vector<std::string_view>& changed);
   /// Takes over the locks of a prepare record.
   void inherit(const owner& who, const lock_set& locks);
   /// Frees a bounded number of locks. The rest count as prepared, and each take_verdicts() frees some more.
@@ -74,6 +78,8 @@ public:
   size_t held_by(const owner& who) const;
   /// The holders that a waiter waits for. If there are none, those that the waiter ahead of it waits for.
   std::vector<attempt_id> blockers_of(const owner& who) const;
+  /// True if the waiter wants a lock that conflicts with one of this holder.
+  bool waits_for(const owner& who, const owner& holder) const;
   size_t waiters() const;
   /// How many waits have begun since the last call.
   uint64_t take_waits() { return std::exchange(waits_, 0); }
@@ -102,7 +108,7 @@ private:
   void mark_undecided(modes::const_iterator waiter, modes::const_iterator end);
   void note_change(const std::string& name);
 
-  std::map<std::string, lock> locks_; // By key. No key is empty, so that name stands for the whole partition.
+  std::map<std::string, lock, std::less<>> locks_; // By key. The empty name stands for the whole partition.
   std::map<owner, claim> owners_;
   std::set<owner> undecided_, releasing_;
   std::set<std::string> changed_; // The waiters for these locks are undecided too.

@@ -1,8 +1,10 @@
 #include "protocol/modes/strong/transactions/participant.hpp"
 
 #include "protocol/modes/strong/primary/execution.hpp"
+#include "protocol/modes/strong/transactions/attempt_payloads.hpp"
 #include "protocol/modes/strong/transactions/participant_data.hpp"
 
+#include <algorithm>
 #include <cassert>
 
 namespace crema::protocol::strong {
@@ -19,7 +21,9 @@ participant::participant(primary_keys& keys, const log_leader& leader, evictor& 
     auto stored = keys.replica.store.read(name);
     if (std::string_view changes; decode_transaction_record(stored, &changes)) // Otherwise the store has failed.
       x.call.data = std::string{changes};
-    if (!planted(bug::prepared_locks_forgotten))
+    if (planted(bug::shared_locks_forgotten))
+      keys.locks.inherit(x.owner, {record.locks.keys, record.locks.whole_partition});
+    else if (!planted(bug::prepared_locks_forgotten))
       keys.locks.inherit(x.owner, record.locks);
   }
 }
@@ -30,6 +34,7 @@ void participant::on_message(transaction_message m, lease_instant now) {
   if (auto x = holders_.find(m.attempt); x != holders_.end()) {
     x->second.heard = now;
     x->second.silent = m.what == message_kind::running ? m.silent : std::nullopt;
+    x->second.is_long = m.busy.has_value();
   }
   if (m.what == message_kind::commit || m.what == message_kind::abort)
     on_decision(m);
@@ -66,13 +71,52 @@ void participant::on_call(transaction_message m, lease_instant now) {
   x.call = std::move(m);
   x.answer.reset();
   if (x.call.what == message_kind::lock) {
-    keys_.locks.request(x.owner, x.call.locks, x.call.holds_nothing);
+    on_lock(x);
   } else if (x.call.what == message_kind::prepare) {
     make_ready(x);
   } else {
     keys_.locks.release(x.owner);
     votes_.emplace(planted(bug::grant_uncommitted) ? position{} : x.read_upto, x.answer_with(message_kind::vote));
   }
+  if (waits_for_pause(x))
+    ask(x, x.call.participant, now);
+}
+
+void participant::on_lock(holder& x) {
+  const auto& locks = x.call.locks;
+  std::optional<wait_ticket> last_offer;
+  if (locks.after_offers)
+    for (const auto& key : locks.upgradable)
+      last_offer = std::max(last_offer, keys_.waits.older_offer({}, key));
+  if (last_offer)
+    after_offer_[*last_offer].emplace_back(x.owner.attempt, x.grant);
+  else if (pause_ && x.call.holds_nothing && locks.empty())
+    after_pause_.emplace_back(x.owner.attempt, x.grant);
+  else
+    keys_.locks.request(x.owner, locks, x.call.holds_nothing);
+}
+
+void participant::request_locks(const deferred_calls& calls) {
+  for (auto [id, grant] : calls)
+    if (holds(id, grant)) {
+      const auto& x = holders_.at(id);
+      keys_.locks.request(x.owner, x.call.locks, x.call.holds_nothing);
+    }
+}
+
+bool participant::has_claimed_offer() const {
+  return std::any_of(after_offer_.begin(), after_offer_.end(),
+                     [this](const auto& x) { return !keys_.waits.has_offer(x.first); });
+}
+
+void participant::end_pause() {
+  pause_.reset();
+  request_locks(std::exchange(after_pause_, {}));
+}
+
+bool participant::waits_for_pause(const holder& x) const {
+  return pause_ && !pause_->attempt && !x.answer && !x.is_prepared() && x.call.what != message_kind::confirm &&
+         !x.call.holds_nothing;
 }
 
 void participant::on_decision(const transaction_message& m) {
@@ -110,6 +154,9 @@ void participant::on_verdict(const lock_table::verdict& x) {
 
 bool participant::step(wall_time wall, lease_instant now, request_budget& budget) {
   constexpr uint64_t units_per_changed_byte = 30, units_per_lock = 1000;
+  for (auto next = after_offer_.begin(); next != after_offer_.end();)
+    if (auto offer = next++; !keys_.waits.has_offer(offer->first))
+      request_locks(after_offer_.extract(offer).mapped());
   if (keys_.locks.has_verdicts())
     room_.before_grants(wall);
   for (const auto& x : keys_.locks.take_verdicts())
@@ -157,13 +204,18 @@ void participant::prepare(holder& x, wall_time wall, lease_instant now) {
   auto room = room_.make_room_for(changes.size(), wall);
   if (room == room_verdict::wait)
     return postponed_.add({}, {x.owner.attempt, x.grant});
+  auto changed = changed_keys_in(changes);
+  if (auto contended = keys_.locks.upgrade(x.owner, changed); !contended.empty()) {
+    out_.emplace_back(x.answer_with(message_kind::yield)).locks.keys = std::move(contended);
+    return drop(x.owner.attempt);
+  }
   auto no = x.answer_with(message_kind::refused);
   no.data = refusal_of_changes(changes, leader_.full_disks(now), room == room_verdict::refuse);
   if (!no.data.empty())
     return send_answer(x, std::move(no), now);
   if (changes.empty() && planted(bug::read_participant_unlocks))
     keys_.locks.release(x.owner);
-  transaction_record record{x.owner.attempt, false, keys_.locks.prepare(x.owner)};
+  transaction_record record{x.owner.attempt, false, keys_.locks.prepare(x.owner, changed)};
   x.record_name = keys_.open.add_record(encode_transaction_record(record, changes));
   votes_.emplace(planted(bug::vote_uncommitted) ? position{} : keys_.open.at(), x.answer_with(message_kind::vote));
 }
@@ -236,17 +288,29 @@ void participant::on_time(lease_instant now) {
   constexpr int uncontended_factor = 5;
   auto kept = locks_kept() * (keys_.locks.waiters() > 0 ? 1 : uncontended_factor);
   auto self = keys_.replica.settings.partition;
+  std::vector<lock_table::owner> long_holders;
+  for (const auto& [id, x] : holders_)
+    if (x.is_long)
+      long_holders.push_back(x.owner);
   for (auto next = holders_.begin(); next != holders_.end();) {
     auto& [id, x] = *next++;
-    if (!x.is_prepared() && id.home != self && now >= x.heard + kept) {
+    auto busy = waits_for_pause(x) ? std::optional{self} : std::nullopt;
+    for (const auto& other : long_holders)
+      if (keys_.locks.waits_for(x.owner, other))
+        busy = other.attempt.home;
+    if (!x.is_prepared() && id.home != self && now >= x.heard + kept)
       drop(id);
-    } else if (now >= x.asked + ask_after() && !x.commits) {
-      x.asked = now;
-      auto& ask = out_.emplace_back(x.answer_with(message_kind::ask));
-      ask.sequence = x.answer ? 0 : ask.sequence;
-      ask.silent = leader_.may_read(now) ? wait_of(x.owner, now).silent : self;
-    }
+    else if ((busy || now >= x.asked + ask_after()) && !x.commits)
+      ask(x, busy, now);
   }
+}
+
+void participant::ask(holder& x, std::optional<partition_id> busy, lease_instant now) {
+  x.asked = now;
+  auto& m = out_.emplace_back(x.answer_with(message_kind::ask));
+  m.sequence = x.answer ? 0 : m.sequence;
+  m.silent = leader_.may_read(now) ? wait_of(x.owner, now).silent : keys_.replica.settings.partition;
+  m.busy = busy;
 }
 
 bool participant::holds(attempt_id id, position grant) const {

@@ -29,6 +29,12 @@ struct lock_counts {
   uint64_t in_doubt = 0; ///< Prepared attempts whose home is silent.
 };
 
+/// A request that runs in slices, and so keeps the other requests of its partition waiting.
+struct long_request {
+  lease_instant began;
+  std::optional<attempt_id> attempt{}; ///< Set if it crosses partitions. Otherwise no lock is granted meanwhile.
+};
+
 class participant {
 public:
   static constexpr tunable_time ask_after{std::chrono::milliseconds{200}, 1, 150};
@@ -41,7 +47,9 @@ public:
 
   /// Neither reads nor changes keys.
   void on_message(transaction_message m, lease_instant now);
-  bool has_work() const { return !ready_.empty() || keys_.locks.has_verdicts(); }
+  bool has_work() const {
+    return !ready_.empty() || keys_.locks.has_verdicts() || (!after_offer_.empty() && has_claimed_offer());
+  }
   /// Grants locks, and carries out one call or resolution. If the budget throws, the next step repeats that.
   /// @pre a request could run now. @returns true if keys have changed.
   bool step(wall_time wall, lease_instant now, request_budget& budget);
@@ -50,6 +58,10 @@ public:
   void on_time(lease_instant now);
   bool is_busy() const { return has_work() || !votes_.empty() || !postponed_.empty(); }
   bool holds(attempt_id id, position grant) const;
+  /// Until end_pause(), waiting calls report that the partition is busy, and withdrawn attempts stay queued.
+  void begin_pause(const long_request& x) { pause_ = x; }
+  void end_pause();
+  const std::optional<long_request>& pause() const { return pause_; }
 
   // Requests within the partition.
   void add_waiter(request_id id, const lock_set& needs, wall_time wall);
@@ -74,6 +86,7 @@ private:
     lease_instant heard{}, asked{}, answered{};
     std::optional<partition_id> silent;
     bool is_ready = false;
+    bool is_long = false; // It is the long request of its home.
 
     bool is_prepared() const { return !record_name.empty(); }
     bool is_in_doubt(lease_instant now) const { return !commits && now >= heard + silent_after; }
@@ -82,7 +95,14 @@ private:
     }
   };
 
+  using deferred_calls = std::vector<std::pair<attempt_id, position>>; // With their grants.
+
   void on_call(transaction_message m, lease_instant now);
+  void on_lock(holder& x);
+  void request_locks(const deferred_calls& calls);
+  bool has_claimed_offer() const;
+  bool waits_for_pause(const holder& x) const;
+  void ask(holder& x, std::optional<partition_id> busy, lease_instant now);
   void on_decision(const transaction_message& m);
   void on_verdict(const lock_table::verdict& x);
   void make_ready(holder& x);
@@ -103,6 +123,9 @@ private:
   std::list<attempt_id> ready_;
   commit_queue<std::pair<attempt_id, position>> postponed_; // With their grants. They wait for a commit, or eviction.
   std::multimap<position, transaction_message> votes_;      // Also `resolved`.
+  std::optional<long_request> pause_;
+  deferred_calls after_pause_;
+  std::map<wait_ticket, deferred_calls> after_offer_;
   std::map<request_id, attempt_age> waiters_;
   std::vector<request_id> released_;
 };

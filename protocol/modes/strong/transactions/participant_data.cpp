@@ -57,8 +57,9 @@ void serve_remote_waiter(primary_keys& all, const record_query& query, remote_wa
     return;
   }
   told.next_order = all.waits.next_order();
-  for (const auto& key : query.keys)
-    told.has_older_offer = told.has_older_offer || all.waits.older_offer(x.ticket, key);
+  for (size_t i = 0; i < query.keys.size(); ++i)
+    if (i >= told.keys.size() || told.keys[i]) // An absent key has nothing that an older client could lose.
+      told.has_older_offer = told.has_older_offer || all.waits.older_offer(x.ticket, query.keys[i]);
 }
 
 /// The keys that the store or the open entry has, whether they have expired or not.

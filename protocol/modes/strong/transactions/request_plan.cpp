@@ -4,15 +4,19 @@ namespace crema::protocol::strong {
 
 namespace {
 
+/// Calls `visit(key, writes)`.
 template <class Visit>
 void for_each_declared_key(const arguments& args, const Visit& visit) {
   constexpr size_t first_of_script = 3;
   if (const auto* command = commands::data_commands().find_for(args)) {
     if (command->accepts(args.size()))
-      command->for_each_key(args, [&](size_t i, unsigned /*use*/) { visit(args[i]); });
+      command->for_each_key(args, [&](size_t i, unsigned use) {
+        visit(args[i], command->has(commands::flag::write) && !command->has(commands::flag::blocking) &&
+                           (use & commands::key_use::read_only) == 0);
+      });
   } else if (args.size() > first_of_script && script_call_of(args.front())) {
     for (size_t i = 0, count = commands::script_key_count(args[2], args.size()).value_or(0); i < count; ++i)
-      visit(args[first_of_script + i]);
+      visit(args[first_of_script + i], false);
   }
 }
 
@@ -27,7 +31,7 @@ bool ignores_string_values(const commands::command_spec& x) {
 bool names_other_partitions(const request& x, const partition_settings& home) {
   size_t keys_left = 1000;
   auto found = false;
-  auto check = [&](const std::string& key) {
+  auto check = [&](const std::string& key, bool /*writes*/) {
     if (!found && keys_left > 0) {
       found = !home.has_key(key);
       --keys_left;
@@ -36,7 +40,7 @@ bool names_other_partitions(const request& x, const partition_settings& home) {
   for (auto args = x.commands.begin(); args != x.commands.end() && !found && keys_left > 0; ++args)
     for_each_declared_key(*args, check);
   for (const auto& one : x.watched)
-    check(one.key);
+    check(one.key, false);
   return found;
 }
 
@@ -44,9 +48,10 @@ request_plan request_plan::of(const request& x, work_meter& meter) {
   request_plan plan;
   plan.uses_all_keys = !x.no_touch;
   for (const auto& args : x.commands) {
-    for_each_declared_key(args, [&](const std::string& key) {
+    for_each_declared_key(args, [&](const std::string& key, bool writes) {
       meter.charge(commands::stored_read_units + key.size());
       plan.keys.push_back(key);
+      plan.writes.push_back(writes);
     });
     const auto* command = commands::data_commands().find_for(args);
     auto script = command == nullptr ? script_call_of(args.front()) : std::nullopt;

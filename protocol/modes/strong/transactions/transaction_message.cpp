@@ -3,7 +3,11 @@
 //   header   u8 kind | attempt | varint participant | varint sequence | varint term | varint grant | varint silent + 1
 //            | for a lock or yield: locks | varint arrived | u64 client | varint number | u8 holds nothing
 //   attempt  varint home | varint term | varint number
-//   locks    u8 1: whole partition, 2: shared | varint count | bytes key ...
+//   locks    u8 1: whole partition, 2: shared, 4: upgradable keys, 8: after offers | varint count | bytes key ...
+//   data     for `ask` and `running`: nothing, or varint busy
+//
+// Upgradable keys come first, and a repetition of the first one ends them. Releases before first_with_lock_modes ignore
+// the flags 4 and 8 and the busy partition. So they take all these locks for exclusive, which needs no upgrade.
 #include "protocol/modes/strong/transactions/transaction_message.hpp"
 
 #include "base/bytes.hpp"
@@ -17,6 +21,10 @@ bool names_locks(const transaction_message& m) {
   return m.what == transaction_message::kind::lock || m.what == transaction_message::kind::yield;
 }
 
+bool may_name_busy_partition(const transaction_message& m) {
+  return m.what == transaction_message::kind::ask || m.what == transaction_message::kind::running;
+}
+
 } // namespace
 
 bool transaction_message::can_answer(kind call) const {
@@ -24,7 +32,8 @@ bool transaction_message::can_answer(kind call) const {
     return true;
   if (call == kind::lock)
     return what == kind::granted || what == kind::yield;
-  return what == kind::vote || (call == kind::prepare && (what == kind::refused || what == kind::unavailable));
+  return what == kind::vote ||
+         (call == kind::prepare && (what == kind::refused || what == kind::yield || what == kind::unavailable));
 }
 
 void write_attempt(byte_writer& out, const attempt_id& x) {
@@ -36,17 +45,29 @@ void write_attempt(byte_writer& out, const attempt_id& x) {
 attempt_id read_attempt(byte_reader& in) { return {static_cast<partition_id>(in.varint()), in.varint(), in.varint()}; }
 
 void write_locks(byte_writer& out, const lock_set& x) {
-  out.u8((x.whole_partition ? 1 : 0) | (x.shared ? 2 : 0));
-  out.varint(x.keys.size());
+  out.u8((x.whole_partition ? 1 : 0) | (x.shared ? 2 : 0) | (x.upgradable.empty() ? 0 : 4) | (x.after_offers ? 8 : 0));
+  auto has_both = !x.upgradable.empty() && !x.keys.empty();
+  out.varint(x.upgradable.size() + (has_both ? 1 : 0) + x.keys.size());
+  for (const auto& key : x.upgradable)
+    out.bytes(key);
+  if (has_both)
+    out.bytes(x.upgradable.front());
   for (const auto& key : x.keys)
     out.bytes(key);
 }
 
 lock_set read_locks(byte_reader& in) {
   auto flags = in.u8();
-  lock_set x{{}, (flags & 1) != 0, (flags & 2) != 0};
-  for (auto left = in.varint(); left > 0 && in.ok(); --left)
-    pause_point(x.keys.emplace_back(in.bytes()).size());
+  lock_set x{{}, (flags & 1) != 0, (flags & 2) != 0, {}, (flags & 8) != 0};
+  auto is_upgradable = (flags & 4) != 0;
+  for (auto left = in.varint(); left > 0 && in.ok(); --left) {
+    auto key = in.bytes();
+    pause_point(key.size());
+    if (is_upgradable && !x.upgradable.empty() && key == x.upgradable.front())
+      is_upgradable = false;
+    else
+      (is_upgradable ? x.upgradable : x.keys).emplace_back(key);
+  }
   return x;
 }
 
@@ -72,6 +93,8 @@ log_message to_log_message(transaction_message m) {
     out.u8(m.holds_nothing ? 1 : 0);
   }
   carrier.keys[1] = m.data.take();
+  if (m.busy && may_name_busy_partition(m))
+    byte_writer{carrier.keys[1]}.varint(*m.busy);
   return carrier;
 }
 
@@ -91,7 +114,10 @@ std::optional<transaction_message> transaction_in(const log_message& m) {
   }
   if (!in.finished() || x.what > transaction_message::kind::ask || x.attempt.number == 0)
     return std::nullopt;
-  x.data = copy_with_pauses(m.keys[1]);
+  if (may_name_busy_partition(x) && !m.keys[1].empty())
+    x.busy = static_cast<partition_id>(byte_reader{m.keys[1]}.varint());
+  else
+    x.data = copy_with_pauses(m.keys[1]);
   return x;
 }
 

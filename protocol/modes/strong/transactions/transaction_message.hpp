@@ -41,9 +41,12 @@ struct attempt_age {
 struct lock_set {
   std::vector<std::string> keys{};
   bool whole_partition = false;
-  bool shared = false;
+  bool shared = false; ///< The mode of `keys` and the partition. An attempt that sets it is never prepared.
+  /// Further keys, which are shared until a prepare changes them. Older releases lock them exclusively.
+  std::vector<std::string> upgradable{};
+  bool after_offers = false; ///< The locks are requested when blocked clients have claimed the offers on the keys.
 
-  bool empty() const { return keys.empty() && !whole_partition; }
+  bool empty() const { return keys.empty() && upgradable.empty() && !whole_partition; }
 };
 
 struct transaction_message {
@@ -51,7 +54,7 @@ struct transaction_message {
   enum class kind : uint8_t {
     // From home to a participant.
     lock,    ///< Take `locks`, and answer the query in `data`.
-    prepare, ///< Log the locks, and the changes in `data`.
+    prepare, ///< Upgrade the locks of the changes in `data`, and log both.
     confirm, ///< Vote if the locks are still held, and release them.
     commit,
     abort,
@@ -61,7 +64,7 @@ struct transaction_message {
     vote,        ///< Yes.
     refused,     ///< No. `data` is the client's error.
     unavailable, ///< Not now, for the reason in `data`. The request may be sent again.
-    yield,       ///< An older request needs one of the `locks`.
+    yield,       ///< An older request needs one of the `locks`, or they cannot be upgraded.
     restart,     ///< The attempt's locks are lost.
     resolved,    ///< The changes are applied and committed.
     ask,         ///< What has become of the attempt? The participant is working on call `sequence`, unless that is 0.
@@ -79,6 +82,8 @@ struct transaction_message {
   /// ask, running: the sender waits, perhaps through others, for this partition, whose primary does not answer.
   std::optional<partition_id> silent{};
   shared_bytes data{}; ///< The sender keeps a copy until it has an answer.
+  /// ask: the call waits for a long request of this partition. running: the attempt itself is that request.
+  std::optional<partition_id> busy{};
 
   /// True if a participant can give this answer to a call of that kind.
   bool can_answer(kind call) const;

@@ -24,7 +24,7 @@ std::string transaction_record_name(uint64_t slot);
 struct transaction_record {
   attempt_id attempt;
   bool is_commit = false;
-  lock_set locks{};                      ///< Of a prepare record.
+  lock_set locks{};                      ///< The locks of a prepare record. Unchanged keys are `upgradable`.
   std::set<partition_id> participants{}; ///< Of a commit record.
 };
 /// The body of the record's page.
@@ -60,7 +60,7 @@ private:
 
   std::map<std::string, transaction_record> all_;
   std::vector<lock_set> removed_;
-  std::map<std::string, int> prepared_; // Counts the locks in both, by key. The empty key is the whole partition.
+  std::map<std::string, int> prepared_; // The exclusive locks in both. The empty key is the whole partition.
   bool is_unsynced_ = false, is_syncing_ = false;
 };
 

@@ -52,7 +52,7 @@ TEST_F(LockTable, AYoungerAttemptWaitsIfItHoldsNothingOrTheHolderIsPrepared) {
   ask(aged(1), write_k);
   EXPECT_EQ(ask(aged(2), write_k), "-2");
   EXPECT_EQ(ask(aged(3), write_k, true), "");
-  EXPECT_EQ(table.prepare(aged(1)).keys, write_k.keys);
+  EXPECT_EQ(table.prepare(aged(1), {"k"}).keys, write_k.keys);
   EXPECT_EQ(ask(aged(2), write_k), "");
   EXPECT_EQ(release(aged(1)), "+2");
   EXPECT_EQ(release(aged(2)), "+3");
@@ -65,7 +65,7 @@ TEST_F(LockTable, LocalWritesWaitForAnyLockAndReadsOnlyForPreparedOnes) {
   EXPECT_NO_THROW(table.check_write("other"));
   EXPECT_EQ(ask(aged(1), write_k), "+1");
   EXPECT_NO_THROW(table.check_read("k"));
-  table.prepare(aged(1));
+  table.prepare(aged(1), {"k"});
   EXPECT_THROW(table.check_read("k"), lock_conflict);
   EXPECT_THROW(table.check_read_all(), lock_conflict);
 }
