@@ -2,6 +2,7 @@
 
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
+#include "protocol/message_version.hpp"
 
 #include <spdlog/logger.h>
 
@@ -101,6 +102,8 @@ vnode_id blocking_adapter::place_of(vnode_id home, std::string_view key) {
   const auto* bucket = home_.env().view().find_bucket(home.bucket);
   return bucket != nullptr ? vnode_id{home.bucket, bucket->partition_of(key, home_.env().opts().partitions)} : home;
 }
+
+bool blocking_adapter::can_cancel_many() { return home_.env().facts().all_speak(first_with_lock_modes); }
 
 void blocking_adapter::lost(vnode_id where, const std::string& why) {
   home_.env().opts().log->error(

@@ -39,6 +39,7 @@ private:
   void send(uint32_t request, protocol::strong::blocked_clients::outgoing what) override;
   bool has_left(uint64_t client) override;
   vnode_id place_of(vnode_id home, std::string_view key) override;
+  bool can_cancel_many() override;
   void blocked(uint64_t client) override;
   void end(uint64_t client, result<commands::reply> outcome) override;
   void end_encoded(uint64_t client, std::string_view encoded) override;

@@ -116,7 +116,10 @@ void queue_clients::consume(group& g, char queue) {
     x.command.insert(x.command.begin(), random_.one_in(4) ? "BRPOP" : "BLPOP");
     x.command.push_back(in_seconds);
   }
-  auto client = block(std::move(x), any_running_node(w_, random_));
+  auto node = any_running_node(w_, random_);
+  if (ms != 0 && x.keys.size() > 1 && random_.one_in(3)) // The two time out together.
+    block(x, node);
+  auto client = block(std::move(x), node);
   if (ms != 0 && !random_.one_in(4))
     return;
   w_.after(std::chrono::milliseconds{some_ms(20'000)}, [this, client] {

@@ -19,6 +19,15 @@ result<reply> decoded(const result<std::string>& encoded) {
 /// A partition without a primary, or a busy node, is worth waiting for. A bucket that was dropped is not.
 bool may_pass(const failure& x) { return x.why == errc::no_quorum || x.why == errc::timeout || x.why == errc::busy; }
 
+/// The deadline of a client of several partitions is rounded up by at most 2 % and 40 ms. Idle workers then time out
+/// and come back in batches, which share their messages.
+blocked_clients::monotonic deadline_of(const wait_registration& x, blocked_clients::monotonic began) {
+  using std::chrono::milliseconds;
+  auto exact = began + milliseconds{x.timeout_ms};
+  milliseconds step{x.elsewhere.empty() ? 0 : std::min<uint64_t>(x.timeout_ms / 50, 40)};
+  return step.count() == 0 ? exact : exact + step - exact % step;
+}
+
 } // namespace
 
 void blocked_clients::outbox::end_encoded(uint64_t client, std::string_view encoded) {
@@ -37,6 +46,18 @@ void blocked_clients::send(const wait_order& order, vnode_id where, const argume
     requests_[next_request_] = {order.what, where, order.ticket.client};
   out_.send(next_request_++, {where, encode_wait_order(order, command), order.what == wait_kind::poll,
                               order.what == wait_kind::attempt});
+}
+
+void blocked_clients::cancel(uint64_t client, vnode_id where) {
+  constexpr tunable<size_t> more_clients_max{500, 1, 2};
+  wait_order order{wait_kind::cancel, {0, id_, client}};
+  if (!collects_cancellations_)
+    return send(order, where);
+  auto [batch, is_new] = cancellations_.try_emplace(where, order);
+  if (!is_new)
+    batch->second.more_clients.push_back(client);
+  if (batch->second.more_clients.size() >= more_clients_max())
+    send(cancellations_.extract(batch).mapped(), where);
 }
 
 void blocked_clients::put_back(vnode_id where, arguments command, monotonic now) {
@@ -70,7 +91,7 @@ vnode_id blocked_clients::forget(uint64_t client) {
   for (const auto& [place, generation] : x.generations) {
     lines_.at(place).clients.erase(client);
     if (place.partition != x.where.partition)
-      send({wait_kind::cancel, {0, id_, client}}, place);
+      cancel(client, place);
   }
   return x.where;
 }
@@ -89,7 +110,7 @@ bool blocked_clients::pass_on(uint64_t client, std::string_view encoded) {
 void blocked_clients::end(uint64_t client, result<reply> outcome, bool is_registered) {
   auto where = forget(client);
   if (is_registered)
-    send({wait_kind::cancel, {0, id_, client}}, where);
+    cancel(client, where);
   out_.end(client, std::move(outcome));
 }
 
@@ -153,7 +174,7 @@ void blocked_clients::on_registered(uint64_t client, wait_registration told, mon
     return end(client, *x.last, true);
   if (std::exchange(x.order, told.order) == wait_ticket::newcomer) {
     if (told.timeout_ms > 0 && told.timeout_ms < endless_ms)
-      deadlines_.emplace(x.deadline.emplace(x.began + std::chrono::milliseconds{told.timeout_ms}), client);
+      deadlines_.emplace(x.deadline.emplace(deadline_of(told, x.began)), client);
     out_.blocked(client);
   }
   x.command = std::move(told.command);
@@ -206,16 +227,24 @@ void blocked_clients::on_poll(vnode_id where, const result<reply>& told, monoton
       if (auto client = static_cast<uint64_t>(x->number); clients_.count(client) > 0)
         attempt(client);
       else
-        send({wait_kind::cancel, {0, id_, client}}, where);
+        cancel(client, where);
   }
   own.polls = false;
   poll(where);
 }
 
-void blocked_clients::on_time(monotonic now) {
-  send_put_backs(now);
+void blocked_clients::time_out(monotonic now) {
+  collects_cancellations_ = out_.can_cancel_many();
   while (!deadlines_.empty() && deadlines_.begin()->first <= now)
     unblock(deadlines_.extract(deadlines_.begin()).value().second, reply::nil_array());
+  collects_cancellations_ = false;
+  for (const auto& [where, order] : std::exchange(cancellations_, {}))
+    send(order, where);
+}
+
+void blocked_clients::on_time(monotonic now) {
+  send_put_backs(now);
+  time_out(now);
   while (!retries_.empty() && retries_.begin()->first <= now) {
     auto where = retries_.extract(retries_.begin()).mapped();
     lines_.at(where).polls = false;

@@ -49,6 +49,8 @@ public:
     virtual bool has_left(uint64_t client) = 0;
     /// The partition of a key in the bucket of `home`. Without this knowledge, push-backs cross partitions.
     virtual vnode_id place_of(vnode_id home, std::string_view /*key*/) { return home; }
+    /// False while a primary may ignore wait_order::more_clients.
+    virtual bool can_cancel_many() { return true; }
     /// The client's first attempt has found nothing.
     virtual void blocked(uint64_t client) = 0;
     /// Called once for each client. A failure is that of a request.
@@ -105,6 +107,8 @@ private:
   };
 
   void send(const wait_order& order, vnode_id where, const arguments& command = {});
+  void cancel(uint64_t client, vnode_id where);
+  void time_out(monotonic now);
   void send_put_backs(monotonic now);
   void attempt(uint64_t client);
   void end(uint64_t client, result<reply> outcome, bool is_registered);
@@ -124,7 +128,9 @@ private:
   std::map<vnode_id, line> lines_;
   std::map<uint32_t, open_request> requests_;
   std::set<std::pair<monotonic, uint64_t>> deadlines_;
-  std::multimap<monotonic, vnode_id> retries_; // Of polls that have failed.
+  std::multimap<monotonic, vnode_id> retries_;   // Of polls that have failed.
+  std::map<vnode_id, wait_order> cancellations_; // Collected within time_out().
+  bool collects_cancellations_ = false;
   put_backs put_backs_;
   uint32_t next_request_ = 0;
 };

@@ -8,9 +8,14 @@ using order_kind = wait_order::kind;
 
 std::string encode_wait_order(const wait_order& x, const arguments& command) {
   auto poller = std::to_string(x.ticket.poller), client = std::to_string(x.ticket.client);
-  if (x.what != order_kind::attempt)
-    return x.what == order_kind::poll ? encode_command({internal::name::await, poller, x.generation})
-                                      : encode_command({internal::name::unblock, poller, client});
+  if (x.what == order_kind::poll)
+    return encode_command({internal::name::await, poller, x.generation});
+  if (x.what == order_kind::cancel) {
+    arguments args{internal::name::unblock, poller, client};
+    for (auto other : x.more_clients)
+      args.push_back(std::to_string(other));
+    return encode_command(std::vector<std::string_view>(args.begin(), args.end()));
+  }
   return encode(request{{{internal::name::block, poller, client, std::to_string(x.ticket.order)}, command}, false, {}});
 }
 
@@ -24,9 +29,12 @@ std::optional<wait_order> decode_wait_order(const request& x) {
     return wait_order{order_kind::attempt, {number(3), number(1), number(2)}};
   if (args[0] == internal::name::await)
     return wait_order{order_kind::poll, {0, number(1), 0}, args[2]};
-  if (args[0] == internal::name::unblock)
-    return wait_order{order_kind::cancel, {0, number(1), number(2)}};
-  return std::nullopt;
+  if (args[0] != internal::name::unblock)
+    return std::nullopt;
+  wait_order cancel{order_kind::cancel, {0, number(1), number(2)}};
+  for (size_t i = 3; i < args.size(); ++i)
+    cancel.more_clients.push_back(number(i));
+  return cancel;
 }
 
 reply wait_registration::to_reply() const {

@@ -3,7 +3,7 @@
 //
 //   kv.block POLLER CLIENT ORDER, then the command  -> [reply], or [order, timeout, generation, [command]] if it blocks
 //   kv.await POLLER GENERATION                      -> [generation, client ...], when clients are to try again
-//   kv.unblock POLLER CLIENT                        -> OK
+//   kv.unblock POLLER CLIENT ...                    -> OK
 #pragma once
 
 #include "base/types.hpp"
@@ -25,8 +25,9 @@ struct wait_ticket {
 struct wait_order {
   enum class kind : uint8_t { attempt, poll, cancel };
   kind what = kind::attempt;
-  wait_ticket ticket;       ///< A poll names only the poller.
-  std::string generation{}; ///< poll: the one in which the poller's clients are registered.
+  wait_ticket ticket;                   ///< A poll names only the poller.
+  std::string generation{};             ///< poll: the one in which the poller's clients are registered.
+  std::vector<uint64_t> more_clients{}; ///< cancel: releases before first_with_lock_modes ignore these.
 };
 
 /// @param command attempt: the blocking command.

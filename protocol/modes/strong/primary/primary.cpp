@@ -131,6 +131,8 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
     waits.poll(order, x.from, now);
   } else {
     waits.leave(order.ticket);
+    for (auto client : order.more_clients)
+      waits.leave({0, order.ticket.poller, client});
     at_once_.push_back({x.from, encode(reply::ok())});
   }
   make_offers(nullptr, wall, now);

@@ -62,6 +62,20 @@ TEST(BlockedAcrossPartitions, AnotherPartitionWakesTheClientAndHearsOfItsEnd) {
   EXPECT_EQ(x.ended.at(7), "job");
 }
 
+TEST(BlockedAcrossPartitions, ClientsThatTimeOutTogetherAreCancelledTogether) {
+  test_poller x{1};
+  wait_registration registered{5, 2000, "home", {"blpop", "a", "b", "2"}, {{3, "other"}}};
+  for (uint64_t client = 1; client <= 10; ++client) {
+    x.clients.run(client, {0, 1}, registered.command, std::chrono::milliseconds{client});
+    x.clients.on_reply(x.unsent.back().first, encode(registered.to_reply()), {});
+  }
+  x.unsent.clear();
+  x.clients.on_time(x.clients.next_due().value());
+  EXPECT_EQ(x.ended.size(), 10U);
+  ASSERT_EQ(x.unsent.size(), 2U);
+  EXPECT_EQ(decode_wait_order(x.unsent[1].second).value().more_clients.size(), 9U);
+}
+
 class BlockedClients : public testing::Test, protected lone_primary {
 protected:
   struct open_request {
