@@ -13,8 +13,9 @@ namespace crema::protocol {
 
 /// Process-wide. Only the simulator sets it, on its one thread.
 struct drawn_limits {
-  uint64_t seed = 0;     ///< 0: every limit has its usual value.
-  bool overload = false; ///< The limits beyond which requests are refused or dropped are drawn too.
+  uint64_t seed = 0;                       ///< 0: every limit has its usual value.
+  bool overload = false;                   ///< The limits beyond which requests are refused or dropped are drawn too.
+  std::chrono::milliseconds slice_delay{}; ///< An added delay between two slices of a long request.
 
   /// Each limit keeps its usual value with every second seed, and has the same value throughout a run.
   uint64_t draw(uint64_t usual, uint64_t least, uint64_t most) const;

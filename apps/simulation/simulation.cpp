@@ -1,5 +1,6 @@
 #include "apps/simulation/simulation.hpp"
 
+#include "apps/simulation/checkers/busy_partition.hpp"
 #include "apps/simulation/checkers/checkers.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
 #include "apps/simulation/checkers/crdt_promises.hpp"
@@ -19,6 +20,7 @@
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
 #include "apps/simulation/workloads/scrubs.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/workloads/strong_clients.hpp"
 #include "apps/simulation/workloads/transaction_clients.hpp"
 #include "apps/simulation/workloads/workload.hpp"
@@ -137,6 +139,9 @@ public:
       lose_last_copies();
     else if (world_.violations().empty() && options_.faults.count(fault_kind::slow) > 0)
       serve_beside_slow_node();
+    else if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
+             options_.seed % 3 == 0 && settling_.partitions_recover())
+      check_beside_busy_partition(world_, seeds_.split());
   }
 
   run_result result() {

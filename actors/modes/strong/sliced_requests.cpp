@@ -62,7 +62,7 @@ std::unique_ptr<sliced_requests::running> sliced_requests::resume(vnode_id parti
 /// A slice takes no time in the simulator, so it draws a delay in which other things can happen.
 void sliced_requests::pause(running& x) const {
   constexpr protocol::tunable_time delay{std::chrono::milliseconds{0}, 1, 1500, protocol::limit_kind::overload};
-  x.next_slice = env_.own_time() + delay();
+  x.next_slice = env_.own_time() + delay() + protocol::simulated_limits.slice_delay;
 }
 
 sliced_requests::waiting_request sliced_requests::cancel(vnode_id partition) {

@@ -276,8 +276,12 @@ bool lock_table::waits_for(const owner& who, const owner& holder) const {
       return held != x.holders.end() && (is_exclusive || held->second);
     });
   };
+  auto is_stuck_ahead = [&](const owner& other, bool /*holds*/) {
+    return other.is_local() && waits_for(other, holder);
+  };
   return waiter != owners_.end() && who.attempt != holder.attempt &&
-         std::any_of(waiter->second.wanted.begin(), waiter->second.wanted.end(), is_held);
+         (std::any_of(waiter->second.wanted.begin(), waiter->second.wanted.end(), is_held) ||
+          any_blocker(who, is_stuck_ahead));
 }
 
 size_t lock_table::waiters() const {

@@ -78,7 +78,7 @@ public:
   size_t held_by(const owner& who) const;
   /// The holders that a waiter waits for. If there are none, those that the waiter ahead of it waits for.
   std::vector<attempt_id> blockers_of(const owner& who) const;
-  /// True if the waiter wants a lock that conflicts with one of this holder.
+  /// True if the waiter, or a local request ahead of it, wants a lock that conflicts with one of this holder.
   bool waits_for(const owner& who, const owner& holder) const;
   size_t waiters() const;
   /// How many waits have begun since the last call.

@@ -70,6 +70,21 @@ TEST_F(LockTable, LocalWritesWaitForAnyLockAndReadsOnlyForPreparedOnes) {
   EXPECT_THROW(table.check_read_all(), lock_conflict);
 }
 
+TEST_F(LockTable, AnUpgradeGivesWayToOtherHoldersAndToAnOlderReader) {
+  ask(aged(3), {{"other"}, false, false, {"k"}});
+  EXPECT_EQ(ask(aged(4), read_k), "+4");
+  EXPECT_EQ(table.upgrade(aged(3), {"k", "other"}), write_k.keys);
+  release(aged(4));
+  EXPECT_EQ(ask(aged(1), read_all), "");
+  EXPECT_TRUE(table.waits_for(aged(1), aged(3)));
+  EXPECT_EQ(table.upgrade(aged(3), {"k"}), write_k.keys);
+  release(aged(1));
+  EXPECT_EQ(ask(aged(2), write_k), "");
+  EXPECT_TRUE(table.upgrade(aged(3), {"k"}).empty());
+  table.prepare(aged(3), {"k"});
+  EXPECT_EQ(ask(aged(5), {{"other"}, false, true}), "+5");
+}
+
 TEST_F(LockTable, ALocalRequestKeepsItsPlaceUntilItHasRun) {
   ask(aged(1), write_k);
   EXPECT_EQ(ask(local_aged(2), write_k, true), "");

@@ -57,6 +57,7 @@ public:
   by_format<format_state> formats{};
   std::map<uint64_t, reply> replies; ///< A refusal is a status.
   std::function<bool(const transaction_message&)> holds;
+  std::optional<partition_id> busy; ///< It neither runs requests nor grants locks.
   uint64_t rounds = 0, work = 0, sent_bytes = 0;
 
 private:
@@ -104,7 +105,7 @@ private:
     auto& own = parts.at(at);
     auto& leader = primary_of(at);
     round_budget budget{*this, at};
-    if (!leader.may_begin(own.now))
+    if (!leader.may_begin(own.now) || busy == at)
       return false;
     if (leader.has_transaction_work()) {
       leader.step_transactions(own.now_ms, own.now, budget);

@@ -1,0 +1,48 @@
+"""Requests that wait in a sharded bucket do not hold up others."""
+
+import resp
+from harness import SLOWNESS, ClusterCase, wait_until
+from imports import strong
+
+SOON = 30 * SLOWNESS
+
+
+class ShardedLocks(ClusterCase):
+    def setUp(self):
+        super().setUp()
+        self.node = self.cluster(1, buckets=[strong(0, 1, "slot")], partitions=8)["n1"]  # a, b, c and d are in four partitions.
+        wait_until(lambda: self.node.ask("MSET", "c", 0, "d", 0) == "OK", SOON, "requests cross partitions")
+
+    def begin(self, *command):
+        client = self.enterContext(self.node.client(SOON))
+        client.socket.sendall(resp.encode(command))
+        return client
+
+    def restarts(self):
+        return self.node.status()["counters"]["strong_transaction_restarts"]
+
+    def test_requests_behind_a_long_script_hold_nothing_elsewhere(self):
+        self.assertEqual(self.node.ask("CONFIG", "SET", "busy-reply-threshold", 50, timeout=SOON), "OK")
+        for keys, waiting, answer in ((["a"], ["DBSIZE"], 2), (["a", "b"], ["DEL", "d", "b"], 1)):
+            script = self.begin("EVAL", "while true do end", len(keys), *keys)
+            wait_until(lambda: str(self.node.ask("DEL", "a")).startswith("BUSY"), SOON, "the script runs")
+            before = self.restarts()
+            waiter = self.begin(*waiting)
+            wait_until(lambda before=before: self.restarts() > before, SOON, "the request withdraws")
+            self.assertEqual(self.node.ask("MSET", "c", 1, "d", 1), "OK")
+            wait_until(lambda: self.node.ask("SCRIPT", "KILL") == "OK", SOON, "the script is killed")
+            self.assertIn("killed", script.read_reply())
+            self.assertEqual(waiter.read_reply(), answer)
+
+    def test_idle_workers_time_out_and_are_served_in_order(self):
+        before = self.restarts()
+        for worker in [self.begin("BRPOP", *self.random.sample("ab", 2), 0.2) for _ in range(100)]:
+            self.assertIsNone(worker.read_reply())
+        self.assertEqual(self.restarts(), before)
+        workers = []
+        for _ in range(6):
+            workers.append(self.begin("BRPOP", *self.random.sample("ab", 2), 0))
+            wait_until(lambda: b"blocked_clients:%d\r" % len(workers) in self.node.ask("INFO", "clients"), SOON, "the worker blocks")
+        for number, worker in enumerate(workers):
+            self.assertEqual(self.node.ask("LPUSH", "ab"[number % 2], number), 1)
+            self.assertEqual(int(worker.read_reply()[1]), number)
