@@ -52,7 +52,7 @@ TEST_F(LockTable, AYoungerAttemptWaitsIfItHoldsNothingOrTheHolderIsPrepared) {
   ask(aged(1), write_k);
   EXPECT_EQ(ask(aged(2), write_k), "-2");
   EXPECT_EQ(ask(aged(3), write_k, true), "");
-  EXPECT_EQ(table.prepare(aged(1)).keys, write_k.keys);
+  EXPECT_EQ(table.prepare(aged(1), {"k"}).keys, write_k.keys);
   EXPECT_EQ(ask(aged(2), write_k), "");
   EXPECT_EQ(release(aged(1)), "+2");
   EXPECT_EQ(release(aged(2)), "+3");
@@ -65,9 +65,24 @@ TEST_F(LockTable, LocalWritesWaitForAnyLockAndReadsOnlyForPreparedOnes) {
   EXPECT_NO_THROW(table.check_write("other"));
   EXPECT_EQ(ask(aged(1), write_k), "+1");
   EXPECT_NO_THROW(table.check_read("k"));
-  table.prepare(aged(1));
+  table.prepare(aged(1), {"k"});
   EXPECT_THROW(table.check_read("k"), lock_conflict);
   EXPECT_THROW(table.check_read_all(), lock_conflict);
+}
+
+TEST_F(LockTable, AnUpgradeGivesWayToOtherHoldersAndToAnOlderReader) {
+  ask(aged(3), {{"other"}, false, false, {"k"}});
+  EXPECT_EQ(ask(aged(4), read_k), "+4");
+  EXPECT_EQ(table.upgrade(aged(3), {"k", "other"}), write_k.keys);
+  release(aged(4));
+  EXPECT_EQ(ask(aged(1), read_all), "");
+  EXPECT_TRUE(table.waits_for(aged(1), aged(3)));
+  EXPECT_EQ(table.upgrade(aged(3), {"k"}), write_k.keys);
+  release(aged(1));
+  EXPECT_EQ(ask(aged(2), write_k), "");
+  EXPECT_TRUE(table.upgrade(aged(3), {"k"}).empty());
+  table.prepare(aged(3), {"k"});
+  EXPECT_EQ(ask(aged(5), {{"other"}, false, true}), "+5");
 }
 
 TEST_F(LockTable, ALocalRequestKeepsItsPlaceUntilItHasRun) {
