@@ -47,6 +47,9 @@ struct replica_op {
     /// while the primary has the request. Since version 26.
     probe = 10,
     piece = 11, ///< `data` is a piece of a large batch, or a receipt (actors/link/batch_pieces.hpp). Since version 28.
+    /// `data` has reads of several strong partitions in the lane of `partition`
+    /// (protocol/modes/strong/reads/round_part.hpp). Answered with `ran`. Since version 31.
+    round_read = 12,
   };
   uint64_t request = 0; ///< Chosen by the coordinator, and returned in the answer.
   kind what = kind::get;

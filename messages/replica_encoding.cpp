@@ -17,6 +17,7 @@
 //             pause  varint milliseconds, since version 17
 //             probe  u64 client | varint number | varint time, since version 26
 //             piece  bytes data, since version 28
+//             round_read  bytes part, since version 31
 //   answer    kind | varint request | u64 sole source, if the kind says so, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
 //             written varint time | varint lead of the clock, if the kind says so
@@ -170,7 +171,7 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.varint(time);
   } else if (what == kind::pause) {
     out.varint(ttl_ms);
-  } else if (what == kind::everywhere || what == kind::piece) {
+  } else if (what == kind::everywhere || what == kind::piece || what == kind::round_read) {
     out.bytes(data);
     if (with_context && what == kind::everywhere) {
       out.bytes(context);
@@ -267,7 +268,8 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
                        version < first_with_pauses         ? kind::amend
                        : version < first_with_progress     ? kind::pause
                        : version < first_with_copy_windows ? kind::probe
-                                                           : kind::piece))
+                       : version < first_with_read_rounds  ? kind::piece
+                                                           : kind::round_read))
     return false;
   x.what = static_cast<kind>(what);
   auto selects = x.what == kind::get && version >= first_with_convergent_types && (head & flag_selects) != 0;
@@ -320,7 +322,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.time = in.varint();
   } else if (x.what == kind::pause) {
     x.ttl_ms = in.varint();
-  } else if (x.what == kind::everywhere || x.what == kind::piece) {
+  } else if (x.what == kind::everywhere || x.what == kind::piece || x.what == kind::round_read) {
     x.data = in.bytes();
     if (x.has_context) {
       x.context = in.bytes();

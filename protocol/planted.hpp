@@ -205,9 +205,6 @@ namespace crema::protocol {
   BUG(round_reads_newer_key) \
   BUG(round_ignores_removal) \
   BUG(removals_forgotten) \
-  BUG(resolution_stamped_early) \
-  BUG(round_reads_prepared_key) \
-  BUG(round_checks_prepares_late) \
   BUG(round_keeps_answers)
 // clang-format on
 

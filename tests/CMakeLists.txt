@@ -146,6 +146,7 @@ if(CREMA_PLANTED_BUGS)
   crema_precompile(test_planted gtest/gtest.h)
 endif()
 
+add_test(NAME spec.read_rounds_show_one_moment COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/read_rounds.py)
 add_test(NAME layers.no_include_points_up COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layers/check_layers.py ${PROJECT_SOURCE_DIR})
 add_test(NAME layers.the_check_finds_a_forbidden_include COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layers/check_layers.py --self-test)
 add_test(NAME spec.causal_rules_hold_and_each_is_needed COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/causal.py)

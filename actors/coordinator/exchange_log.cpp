@@ -28,6 +28,7 @@ const char* name_of(replica_op::kind what) {
   case replica_op::kind::pause:
     return "everywhere";
   case replica_op::kind::follower_read:
+  case replica_op::kind::round_read:
     return "look";
   case replica_op::kind::probe:
     return "probe";

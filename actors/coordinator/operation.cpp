@@ -36,11 +36,11 @@ void operation::add_node(node_id node) {
   costs_.push_back(0);
 }
 
-void operation::ask(size_t at, replica_op op, bool again) {
+void operation::ask_about(partition_id subject, size_t at, replica_op&& op, bool again) {
   assert(at < nodes_.size());
   op.request = id << 8 | round();
   op.bucket = bucket->id;
-  op.partition = partition;
+  op.partition = subject;
   auto to = nodes_[at];
   auto cost = cost_of(op);
   context_.peers.charge(to, cost, owes(at) ? 0 : 1);

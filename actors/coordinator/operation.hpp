@@ -42,6 +42,8 @@ public:
   /// Asks for the newer ring that a peer knows, because requests wait for it.
   virtual void want_ring() = 0;
   virtual size_t replicas_here() const { return 1; }
+  /// As in listing_port.
+  virtual size_t request_group(node_id /*at*/, partition_id /*partition*/) const { return 0; }
   /// Differs between the coordinators of a node, whose requests have the same numbers.
   virtual uint64_t coordinator_id() const { return 1; }
 };
@@ -156,7 +158,8 @@ public:
 
 protected:
   /// @param at an index into `nodes_`. @param again true if `op` repeats one of an earlier round.
-  void ask(size_t at, replica_op op, bool again);
+  void ask(size_t at, replica_op op, bool again) { ask_about(partition, at, std::move(op), again); }
+  void ask_about(partition_id subject, size_t at, replica_op&& op, bool again);
   bool owes(size_t at) const { return (outstanding_ >> at & 1) != 0; }
   /// @pre No node that is replaced or removed owes an answer.
   void set_nodes(std::vector<node_id> nodes);

@@ -18,6 +18,7 @@
 #include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
+#include "apps/simulation/workloads/round_clients.hpp"
 #include "apps/simulation/workloads/scrubs.hpp"
 #include "apps/simulation/workloads/strong_clients.hpp"
 #include "apps/simulation/workloads/transaction_clients.hpp"
@@ -62,6 +63,7 @@ public:
     strong_clients_.start();
     listings_.start();
     locks_.start();
+    rounds_.start();
     transactions_.start();
     fields_.start(options_.duration);
     collections_.start(options_.duration);
@@ -92,6 +94,7 @@ public:
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
+    rounds_.stop();
     transactions_.stop();
     fields_.stop();
     collections_.stop();
@@ -320,6 +323,7 @@ private:
         strong_clients_.steps(), [this](size_t n) { return world_.cluster().nodes[n].name; }, out);
     transactions_.check(faults_.log(), out);
     collections_.check(faults_.log(), out);
+    rounds_.check(faults_.log(), out);
   }
 
   /// Of which no member knows.
@@ -352,6 +356,7 @@ private:
                                     sim_time{seconds{12}} / std::max<size_t>(options_.clients, 1)};
   crdt_clients crdt_clients_{world_, history_, seeds_.split(), client_options()};
   site_clients site_clients_{world_, history_, random_stream{options_.seed * 13}, client_options()};
+  round_clients rounds_{world_, random_stream{options_.seed * 29}};
   time_watch times_{world_};
   run_checks checks_{world_, history_, faults_};
   settling settling_{world_, faults_, checks_};

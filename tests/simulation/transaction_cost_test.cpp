@@ -26,9 +26,9 @@ TEST(TransactionCost, SpreadsOverTheNodes) {
   EXPECT_LE(busiest_of(12), 0.4 * busiest_of(3));
 }
 
-TEST(TransactionCost, AnMgetOfTenKeysTakesThreeRoundTrips) {
+TEST(TransactionCost, AnMgetOfTenKeysTakesOneRoundTrip) {
   measured_cluster w{sharded_nodes(5), 100ms};
-  EXPECT_LE(w.slowest_mget() / 1ms, 3 * 110) << "a round trip takes 100 to 110 ms";
+  EXPECT_LE(w.slowest_mget() / 1ms, 110) << "a round trip takes 100 to 110 ms";
   EXPECT_TRUE(w.violations().empty()) << w.violations().front().what;
 }
 

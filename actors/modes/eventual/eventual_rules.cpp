@@ -47,6 +47,7 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   case replica_op::kind::everywhere:
   case replica_op::kind::pause:
   case replica_op::kind::follower_read:
+  case replica_op::kind::round_read:
   case replica_op::kind::probe:
   case replica_op::kind::piece:
     break;

@@ -81,12 +81,9 @@ void strong_operation::start() {
 bool strong_operation::read_here() {
   constexpr size_t bytes_max = size_t{256} << 10; // Only a primary can decode a request in slices.
   auto may = permits_.find({bucket->id, partition});
-  if (may == permits_.end() || request.value.size() > bytes_max)
+  if (may == permits_.end() || request.value.size() > bytes_max || may->second.backup != context_.env->self ||
+      context_.env->own_time() >= may->second.until)
     return false;
-  if (context_.env->own_time() >= may->second.until) {
-    permits_.erase(may);
-    return false;
-  }
   reads_here_ = true;
   epoch_ = context_.peers.ring().epoch;
   set_nodes({context_.env->self});
@@ -272,7 +269,7 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
         answer.has_crossed && !gate.is_enabled())
       gate.set({}); // This node lacks the ring. A listing must learn that it needs locks before it takes this page.
     if (answer.permit_time().count() != 0)
-      permits_[{bucket->id, partition}] = {asked_at_ + answer.permit_time(), answer.committed()};
+      permits_[{bucket->id, partition}] = {context_.env->self, asked_at_, answer.permit_time(), answer.committed()};
     return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));
   }
   if (reads_here_ || (answer.status == errc::behind && !request.scripts.empty()))

@@ -21,11 +21,11 @@
 
 namespace crema {
 
-class strong_operation final : public operation {
+class strong_operation : public operation {
 public:
   /// @param client names this coordinator, of this process.
   strong_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits)
-      : operation(context, std::move(t)), client_(client), permits_(permits), number_(id),
+      : operation(context, std::move(t)), permits_(permits), client_(client), number_(id),
         deadline_(began + primary_timeout(context.env->config)) {}
   ~strong_operation() override;
 
@@ -46,6 +46,12 @@ public:
   bool has_primary() const override { return true; }
   bool is_outdated(const protocol::ring& ring) const override;
 
+protected:
+  void finish(std::string encoded);
+  void give_up(const std::string& why);
+
+  strong_requests::permits& permits_;
+
 private:
   bool read_here();
   void ask_primary();
@@ -60,14 +66,11 @@ private:
   void inquire();
   void abandon(const char* why);
   void on_inquiry_answer(std::string encoded);
-  void finish(std::string encoded);
-  void give_up(const std::string& why);
   std::string cause_of_delay() const;
   void try_again_later();
   const protocol::strong::partition_roles* roles() const;
 
   uint64_t client_;
-  strong_requests::permits& permits_;
   uint64_t number_;
   protocol::monotonic deadline_;
   protocol::monotonic commits_until_{}; // The answer is awaited until then, even after the deadline.

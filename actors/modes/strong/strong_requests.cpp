@@ -1,6 +1,6 @@
 #include "actors/modes/strong/strong_requests.hpp"
 
-#include "actors/modes/strong/strong_operation.hpp"
+#include "actors/modes/strong/round_operation.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
@@ -12,7 +12,15 @@ strong_requests::strong_requests(operation_context& context) : context_(context)
 }
 
 std::unique_ptr<operation> strong_requests::begin(request_state t) {
+  if (t.request.read_only && t.request.crosses && !t.bucket->in_one_partition)
+    return std::make_unique<round_operation>(context_, std::move(t), client_, permits_, rounds_);
   return std::make_unique<strong_operation>(context_, std::move(t), client_, permits_);
+}
+
+void strong_requests::count(std::map<std::string, uint64_t>& counters) const {
+  counters["strong_unlocked_reads"] += rounds_.unlocked;
+  counters["strong_read_repeats"] += rounds_.repeated;
+  counters["strong_read_fallbacks"] += rounds_.locked;
 }
 
 std::vector<explanation::fields> strong_requests::explain_nodes(const protocol::bucket& bucket,

@@ -199,7 +199,7 @@ void strong_rules::expect(const replica_op& op) const {
 
 std::optional<lease_instant> strong_rules::flush_due() const {
   auto due = held_.busy.empty() ? std::nullopt : held_.pace.waits_until();
-  for (auto poll : {requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due()})
+  for (auto poll : {requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due(), round_reads_.poll_due()})
     if (poll && (!due || poll < due))
       due = poll;
   return due;
@@ -372,6 +372,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
 
 void strong_rules::answer(const answer_fn& answer) {
   requests_.on_flush(answer);
+  round_reads_.on_flush(answer);
   auto is_poll = eviction_polls_.due() && eviction_polls_.take(context_.env().own_time());
   if (context_.is_between_slices())
     return;
@@ -436,7 +437,7 @@ void strong_rules::publish_events(vnode_id id, protocol::strong::primary& primar
 }
 
 bool strong_rules::owes_answers() const {
-  return with_waiters_ > 0 || requests_.owes_answers() || announcer_.owes_answers() ||
+  return with_waiters_ > 0 || requests_.owes_answers() || announcer_.owes_answers() || round_reads_.owes_answers() ||
          std::any_of(held_.busy.begin(), held_.busy.end(),
                      [](const held_partition* x) { return x->primary() != nullptr && x->primary()->owes_answers(); });
 }

@@ -6,6 +6,7 @@
 #include "actors/modes/strong/change_announcer.hpp"
 #include "actors/modes/strong/eviction_polls.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
+#include "actors/modes/strong/round_reader.hpp"
 
 namespace crema {
 
@@ -14,6 +15,8 @@ public:
   explicit strong_rules(shard_context context);
 
   void handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) override {
+    if (op.what == replica_op::kind::round_read)
+      return round_reads_.handle(source, op, answer);
     request_bytes_ += op.data.size();
     requests_.handle(source, op, answer);
   }
@@ -71,6 +74,7 @@ private:
   catch_up_sender catch_ups_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
   eviction_polls eviction_polls_;
+  round_reader round_reads_{context_, held_};
   change_announcer announcer_{context_};
   lease_instant round_{};             // When something was collected last.
   bool named_ = false;                // The ring means this node with the disk that it has.

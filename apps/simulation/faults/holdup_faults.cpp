@@ -113,7 +113,8 @@ private:
 
   /// Between the plans too, steps of transactions are late enough for a few quick requests to pass.
   sim_time brief_delay_of(message_kind what) {
-    auto is_late = is_transaction_step(kind_) && is_transaction_step(what) && s_.random.one_in(what == kind_ ? 2 : 6);
+    auto is_late = is_transaction_step(kind_) && is_transaction_step(what) &&
+                   s_.random.one_in(what == kind_ || what == message_kind::round_read ? 2 : 6);
     return milliseconds{is_late ? s_.random.below(100) : 0};
   }
 

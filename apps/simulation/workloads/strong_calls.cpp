@@ -1,5 +1,7 @@
 #include "apps/simulation/workloads/strong_calls.hpp"
 
+#include "protocol/ring/slot.hpp"
+
 #include <algorithm>
 
 namespace crema::simulation {
@@ -22,6 +24,16 @@ bool was_always_refused(const explanation& x) {
     return why != exchange.end() && why->second.find("has run") == std::string::npos;
   };
   return std::all_of(x.exchanges.begin(), x.exchanges.end(), is_refusal);
+}
+
+bool names_other_slots(const protocol::strong::request& what, const std::string& key) {
+  auto found = false;
+  for (const auto& args : what.commands)
+    if (const auto* row = commands::data_commands().find_for(args); row != nullptr && row->accepts(args.size()))
+      row->for_each_key(args, [&](size_t i, unsigned /*use*/) {
+        found = found || protocol::slot_of(args[i]) != protocol::slot_of(key);
+      });
+  return found;
 }
 
 } // namespace
@@ -57,6 +69,8 @@ void run_request(world& w, size_t node, bucket_id bucket, const std::string& key
   r.key = key;
   r.value = protocol::strong::encode(what);
   r.read_only = protocol::strong::read_only(what);
+  const auto* settings = w.rings().front().ring->find_bucket(bucket);
+  r.crosses = r.read_only && settings != nullptr && !settings->in_one_partition && names_other_slots(what, key);
   auto end = [&w, done](const result<commands::reply>& told) { w.after({}, [done, told] { done(told); }); };
   r.explain = true;
   auto answered = [&w, end, key](const client_reply& told) {

@@ -34,6 +34,8 @@ message_kind kind_of_message(const replica_op& op) {
     return message_kind::apply;
   case replica_op::kind::run:
     return message_kind::run;
+  case replica_op::kind::round_read:
+    return message_kind::round_read;
   case replica_op::kind::get:
   case replica_op::kind::digest:
   case replica_op::kind::outline:

@@ -29,6 +29,7 @@ enum class message_kind : uint8_t {
   decision,
   resolved,
   ask,
+  round_read,
 };
 
 struct message_part {

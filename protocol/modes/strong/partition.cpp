@@ -1,7 +1,6 @@
 #include "protocol/modes/strong/partition.hpp"
 
 #include "protocol/modes/strong/expiry/expiry_sweep.hpp"
-#include "protocol/modes/strong/primary/committed_reads.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -76,9 +75,20 @@ void partition::step_down() {
 
 std::optional<reply> partition::follower_read(const request& x, position committed, wall_time wall,
                                               request_budget& budget) {
-  if (primary_ || !copy().whole() || !copy().runs().contains(committed) || !read_only(x))
+  if (primary_ || !copy().is_readable_at(committed) || !read_only(x))
     return std::nullopt;
   return read_at(parts_, x, committed, wall, budget);
+}
+
+std::optional<stamped_reply> partition::round_read(const request& x, std::optional<position> permit, wall_time wall,
+                                                   lease_instant now, request_budget& budget) {
+  if (!read_only(x))
+    return std::nullopt;
+  if (primary_ && (planted(bug::round_without_lease) ? primary_->serves() : primary_->may_begin(now)))
+    return read_stamped(parts_, x, primary_->leader().committed(), wall, 1, budget); // Its own clock decides on expiry.
+  if (!primary_ && permit && (copy().is_readable_at(*permit) || planted(bug::round_reads_partial_copy)))
+    return read_stamped(parts_, x, *permit, wall, wall_time::clocks_apart_ms, budget);
+  return std::nullopt;
 }
 
 bool partition::seal_entry() {
@@ -101,7 +111,7 @@ void partition::forget_uses_if_empty() {
 }
 
 void partition::on_written(lease_instant now, const send_fn& send) {
-  parts_.copy.transactions().on_written();
+  parts_.copy.on_written();
   if (primary_)
     primary_->on_written(now, send);
 }
@@ -203,6 +213,7 @@ void partition::on_time(lease_instant now, const send_fn& send) {
   constexpr tunable<size_t> rows_of_bucket{512, 1, 8}, rows_of_partition{4, 1, 3};
   parts_.uses.send_events(parts_.self, parts_.place.owners, send);
   parts_.uses.send_rows(parts_.settings.is_whole_bucket() ? rows_of_bucket() : rows_of_partition(), send);
+  parts_.copy.removals().on_time(now);
   if (search_)
     search_->on_time(now, send);
   if (!primary_)

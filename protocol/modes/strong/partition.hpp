@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/checks/primary_checks.hpp"
 #include "protocol/modes/strong/expiry/due_pruning.hpp"
 #include "protocol/modes/strong/log/log_search.hpp"
+#include "protocol/modes/strong/primary/committed_reads.hpp"
 #include "protocol/modes/strong/primary/primary.hpp"
 
 #include <memory>
@@ -42,6 +43,9 @@ public:
   /// The reply of a backup that has a read permit (log_leader::let_read). @param committed as the primary said.
   /// @returns nothing if what the request asks for may have changed since.
   std::optional<reply> follower_read(const request& x, position committed, wall_time wall, request_budget& budget);
+  /// The reply to a piece of a read round. A primary reads at its commit position, and a backup at that of its permit.
+  std::optional<stamped_reply> round_read(const request& x, std::optional<position> permit, wall_time wall,
+                                          lease_instant now, request_budget& budget);
 
   /// Puts the primary's open entry into the store. @returns false if there is none.
   bool seal_entry();

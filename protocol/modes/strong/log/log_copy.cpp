@@ -39,7 +39,7 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
     if (position at{x.replica, x.last}; valid(dot{at.term, at.index}) && last() < at) // Since it was saved.
       runs_.extend(at);
   sizes_.resize(entries_upto(last()));
-  last_removal_ = last();
+  removals_.reset(last());
   counts_ = counts_in_record(last_record());
   has_flush_mark_ = !store_.read(std::string{flush_mark_name}).empty();
   has_page_filter_ = !store_.read(full_page_name(page_filter_name)).empty();
@@ -176,7 +176,7 @@ void log_copy::append(const log_entry& x) {
   for (const auto& state : x.states) {
     put(state);
     if (state.object.empty() && !is_page_name(state.key))
-      last_removal_ = x.at;
+      removals_.add(state.key, x.at);
   }
   log(x.at, encode_record(x));
 }
@@ -427,7 +427,8 @@ bool log_copy::take_states(const log_message& m) {
     trim(m.at.value_or(position{}));
   }
   page_ = m.page;
-  last_removal_ = last();
+  removals_.reset(last());
+  has_unwritten_page_ = true;
   save();
   if (whole())
     trust();

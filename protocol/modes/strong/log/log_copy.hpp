@@ -8,6 +8,7 @@
 #pragma once
 
 #include "protocol/modes/strong/expiry/due_queue.hpp"
+#include "protocol/modes/strong/log/recent_removals.hpp"
 #include "protocol/modes/strong/partition_counts.hpp"
 #include "protocol/modes/strong/transactions/transaction_records.hpp"
 
@@ -38,8 +39,16 @@ public:
   const log_runs& runs() const { return runs_; }
   /// Earlier entries are not in the log any more.
   position trimmed() const { return trimmed_; }
-  /// No later entry has removed a key.
-  position last_removal() const { return last_removal_; }
+  recent_removals& removals() { return removals_; }
+  /// True if a backup may answer reads that rely on this entry. The store does not show a page of a catch-up at once.
+  bool is_readable_at(position committed) const {
+    return whole() && !doubted_ && !has_unwritten_page_ && runs_.contains(committed);
+  }
+  /// The store shows all that was put.
+  void on_written() {
+    has_unwritten_page_ = false;
+    transactions_.on_written();
+  }
   uint64_t entries() const { return sizes_.size(); } ///< The number of entries in the log.
   uint64_t entries_upto(position at) const;          ///< The number of those up to `at`.
   /// The size of the log. Entries that were there at the start of the process count once load_log() has read them.
@@ -123,14 +132,14 @@ private:
 
   log_store& store_;
   log_runs runs_;
-  position trimmed_, last_removal_, last_purge_, bare_;
+  position trimmed_, last_purge_, bare_;
   std::deque<uint32_t> sizes_; // The size in bytes of each log entry after `trimmed_`.
   uint64_t bytes_ = 0, bare_bytes_ = 0;
   due_queue deadlines_;
   transaction_records transactions_;
   std::optional<partition_counts> counts_;
   std::optional<partition_counts> received_; // The keys and bytes in the store during a catch-up.
-  bool is_short_ = false;
+  bool is_short_ = false, has_unwritten_page_ = false;
   bool has_flush_mark_ = false, has_page_filter_ = false;
   stage stage_ = stage::empty;
   bool doubted_ = false;
@@ -140,6 +149,7 @@ private:
   uint64_t round_ = 0;    // The round of the last `place` message.
   bool may_cut_ = false;  // No page or entry has arrived in that round yet.
   uint64_t page_ = 0;
+  recent_removals removals_;
 };
 
 } // namespace crema::protocol::strong

@@ -80,6 +80,8 @@ void log_leader::update(lease_instant now) {
     });
   };
   begun_ = begun_ || (term_start_ <= committed_ && all_follow() && alone()) || planted(bug::serves_at_once);
+  if (begun_)
+    commits_.add(committed_, now);
 }
 
 bool log_leader::may_read(lease_instant now) const { return ready() && may_read_until(now); }

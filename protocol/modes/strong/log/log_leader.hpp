@@ -14,6 +14,7 @@
 #include "protocol/modes/strong/log/admission.hpp"
 #include "protocol/modes/strong/log/catch_up_reader.hpp"
 #include "protocol/modes/strong/log/catch_up_turns.hpp"
+#include "protocol/modes/strong/log/commit_times.hpp"
 #include "protocol/modes/strong/log/full_owners.hpp"
 #include "protocol/modes/strong/log/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
@@ -81,6 +82,7 @@ public:
   /// Advances the commit position. Call it after each event that may commit an entry.
   void update(lease_instant now);
   position committed() const { return committed_; }
+  const commit_times& commits() const { return commits_; }
   uint64_t term() const { return roles_.term; }
   /// True once everything that the primary found in its own log is committed, and every in-sync backup has dropped the
   /// entries that the primary lacks. Before that the primary neither reads nor writes.
@@ -183,6 +185,7 @@ private:
   position committed_;                                         // Follows `replicated_` once no dropped backup can read.
   boost::container::flat_map<node_id, lease_instant> reading_; // The end of each backup's read permit.
   lease_instant others_read_;
+  commit_times commits_;
   bool begun_ = false;
   std::set<node_id> asked_for_; // Backups proposed as in sync, while the proposal is undecided.
   bool resigning_ = false;      // A successor is proposed, and the proposal is undecided.

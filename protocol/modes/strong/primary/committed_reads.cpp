@@ -10,9 +10,10 @@ namespace {
 /// Keys as they were after the last committed entry, as long as nobody asks for one that has changed since.
 class committed_keys final : public stored_keys {
 public:
-  committed_keys(const replica_parts& replica, position committed, wall_time wall, request_budget& budget)
+  committed_keys(replica_parts& replica, position committed, wall_time wall, uint64_t margin_ms, request_budget& budget)
       : settings_(replica.settings), store_(replica.store), prepared_(replica.copy.transactions()), budget_(budget),
-        committed_(committed), last_removal_(replica.copy.last_removal()), wall_(wall) {}
+        removals_(replica.copy.removals()), committed_(committed), newest_(replica.copy.last_purge()), wall_(wall),
+        margin_ms_(margin_ms) {}
 
   std::optional<entry> read(const std::string& key) override {
     if (!settings_.is_whole_bucket() && !settings_.has_key(key)) {
@@ -24,11 +25,13 @@ public:
     auto object = store_.read(key);
     auto x = decode_lww(object);
     if (!x) {
-      sure_ = sure_ && last_removal_ <= committed_;
+      if (!planted(bug::round_ignores_removal))
+        note(removals_.last_of(key));
       return std::nullopt;
     }
     auto changes_at = planted(bug::backup_ignores_field_deadlines) ? x->expires_at : deadlines_of(*x).changes_at;
-    sure_ = sure_ && position{x->id.replica, x->id.counter} <= committed_ && !is_near(changes_at);
+    sure_ = sure_ && !is_near(changes_at);
+    note({x->id.replica, x->id.counter});
     return entry_of(*x);
   }
 
@@ -39,22 +42,27 @@ public:
     auto page = decode_page(record);
     if (!page || !sure() || committed_ < position{page->stamp.replica, page->stamp.counter})
       throw commands::request_aborted{};
+    note({page->stamp.replica, page->stamp.counter});
     record.erase(0, record.size() - page->body.size());
     return record;
   }
   work_meter& meter() override { return budget_; }
-  bool sure() const { return sure_ || planted(bug::reads_uncommitted); }
+  bool sure() const { return (sure_ && newest_ <= committed_) || planted(bug::reads_uncommitted); }
+  position newest() const { return newest_; }
 
 private:
+  void note(position changed) { newest_ = std::max(newest_, changed); }
   /// The primary's clock decides whether it has expired, and a PERSIST that came in time may still be on its way.
-  bool is_near(expiry_ms x) const { return x != 0 && (!wall_.confirmed || x < wall_.ms + wall_time::clocks_apart_ms); }
+  bool is_near(expiry_ms x) const { return x != 0 && (!wall_.confirmed || x < wall_.ms + margin_ms_); }
 
   const partition_settings& settings_;
   log_store& store_;
   const transaction_records& prepared_;
   request_budget& budget_;
-  position committed_, last_removal_;
+  const recent_removals& removals_;
+  position committed_, newest_;
   wall_time wall_;
+  uint64_t margin_ms_;
   bool sure_ = true;
 };
 
@@ -62,9 +70,15 @@ private:
 
 std::optional<reply> read_at(replica_parts& replica, const request& x, position committed, wall_time wall,
                              request_budget& budget) {
+  auto found = read_stamped(replica, x, committed, wall, wall_time::clocks_apart_ms, budget);
+  return found ? std::optional{std::move(found->told)} : std::nullopt;
+}
+
+std::optional<stamped_reply> read_stamped(replica_parts& replica, const request& x, position committed, wall_time wall,
+                                          uint64_t margin_ms, request_budget& budget) {
   if (replica.copy.has_flush_mark() || committed < replica.copy.last_purge())
     return std::nullopt;
-  committed_keys stored{replica, committed, wall, budget};
+  committed_keys stored{replica, committed, wall, margin_ms, budget};
   request_uses uses{replica, x, wall.ms};
   auto options = replica.next_options();
   options.uses = &uses;
@@ -81,7 +95,8 @@ std::optional<reply> read_at(replica_parts& replica, const request& x, position 
     return std::nullopt;
   uses.record();
   auto all = replies.take();
-  return std::move(x.transaction ? all : all.items.front());
+  return stamped_reply{std::move(x.transaction ? all : all.items.front()),
+                       planted(bug::round_reads_newer_key) ? position{} : stored.newest()};
 }
 
 } // namespace crema::protocol::strong

@@ -12,4 +12,12 @@ namespace crema::protocol::strong {
 std::optional<reply> read_at(replica_parts& replica, const request& x, position committed, wall_time wall,
                              request_budget& budget);
 
+struct stamped_reply {
+  reply told;
+  position newest; ///< No later entry has changed the keys that were read.
+};
+/// As read_at(). @param margin_ms a key or field that expires sooner counts as changed.
+std::optional<stamped_reply> read_stamped(replica_parts& replica, const request& x, position committed, wall_time wall,
+                                          uint64_t margin_ms, request_budget& budget);
+
 } // namespace crema::protocol::strong
