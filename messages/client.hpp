@@ -125,6 +125,8 @@ struct client_reply {
   std::string shown;          ///< The versions read or written that some owner may lack, encoded as a past.
   protocol::read_mark mark{}; ///< get.
 
+  uint64_t hot_key = 0; ///< run: the hash of a contended key, or 0.
+
   failure to_failure() const { return {status, error, outcome_unknown}; }
   void set_failure(failure x) {
     status = x.why;

@@ -155,6 +155,7 @@ struct replica_answer {
   /// given, object, outline, digest: set by a replica that recovers from a crash of its machine, to its id if it can
   /// stay the session's sole source, and else to 0. Since version 31.
   std::optional<replica_id> sole_source{};
+  uint64_t hot_key = 0; ///< ran: the hash of a contended key, or 0. Since version 31.
 
   /// progress: the time of a probe after which the request had still not taken effect, and work went on. 0: none.
   std::chrono::nanoseconds probed_at() const { return std::chrono::nanoseconds{time}; }

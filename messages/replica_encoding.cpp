@@ -25,6 +25,7 @@
 //             digest  u64 digest | u64 clock, if the kind says so
 //             refused status | u64 time | bytes reason
 //             ran     varint time | unless it is 0, varint term and varint index | bytes reply
+//                     | u64 hot key, if the kind says so
 //             progress  varint time, since version 26
 //             piece   bytes data, since version 28
 //
@@ -61,6 +62,7 @@ constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_in_order = 0x10; // apply, since version 31
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 constexpr uint8_t flag_lead = 0x20;     // written, since version 31
+constexpr uint8_t flag_hot_key = 0x20; // ran, since version 31
 constexpr uint8_t flag_source = 0x10;   // given, object, outline, digest, since version 31
 
 constexpr bool reads(replica_op::kind what) {
@@ -80,7 +82,7 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
   using kind = replica_answer::kind;
   uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
   uint8_t of_refusals = version >= first_with_awaited_replies ? flag_not_run : 0;
-  uint8_t of_replies = version >= first_with_transactions ? flag_crossed : 0;
+  uint8_t of_replies = (version >= first_with_transactions ? flag_crossed : 0) | (version >= first_with_lock_modes ? flag_hot_key : 0);
   return what == kind::given                             ? flag_durable | of_writes
          : what == kind::written                         ? of_writes
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
@@ -193,10 +195,10 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
-               has_crossed, data, clock_lead, sole_source] = x;
+               has_crossed, data, clock_lead, sole_source, hot_key] = x;
   auto of_session =
       ((sole_source ? flag_source : 0) | (clock_lead != 0 ? flag_lead : 0)) & session_flags_of(what, version);
-  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0) |
+  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 && what != kind::ran ? flag_clock : 0) | (hot_key != 0 ? flag_hot_key : 0) |
                (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session));
   out.varint(request);
@@ -239,6 +241,8 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
       out.varint(dot_counter);
     }
     out.bytes(data);
+    if ((flags & flags_of(what, version) & flag_hot_key) != 0)
+      out.u64(hot_key);
     break;
   }
 }
@@ -400,6 +404,8 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
       x.dot_counter = in.varint();
     }
     x.data = in.bytes();
+    if ((head & flag_hot_key) != 0 && (x.hot_key = in.u64()) == 0)
+      in.fail();
     break;
   }
   return in.ok();

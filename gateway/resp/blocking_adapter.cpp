@@ -26,6 +26,11 @@ std::chrono::nanoseconds blocking_adapter::now() const { return std::chrono::mic
 void blocking_adapter::run(client_socket& socket, uint64_t id, blocking_request request) {
   by_id_[id] = &socket;
   ids_[&socket] = id;
+  if (!hot_keys_.empty()) {
+    protocol::strong::request what{{request.command}, false, {}};
+    if (const auto* key = hot_keys_.choose(what, now()))
+      request.where = place_of(request.where, *key);
+  }
   clients_.run(id, request.where, std::move(request.command), now());
 }
 
@@ -62,6 +67,8 @@ void blocking_adapter::start_put_backs(std::vector<std::pair<vnode_id, commands:
 
 void blocking_adapter::on_reply(client_reply&& reply) {
   auto request = static_cast<uint32_t>(reply.id >> 32);
+  if (reply.hot_key != 0)
+    hot_keys_.add(reply.hot_key, now());
   if (reply.status != errc::ok)
     clients_.on_reply(request, unexpected{reply.to_failure()}, now());
   else

@@ -6,6 +6,7 @@
 #include "gateway/client/request_port.hpp"
 #include "gateway/resp/timer.hpp"
 #include "protocol/modes/strong/blocking/blocked_clients.hpp"
+#include "protocol/modes/strong/transactions/hot_keys.hpp"
 
 #include <unordered_map>
 
@@ -50,6 +51,7 @@ private:
 
   worker& home_;
   protocol::strong::blocked_clients clients_;
+  protocol::strong::hot_keys hot_keys_; // A blocked client keeps its home, so the coordinator cannot choose it.
   std::unordered_map<uint64_t, client_socket*> by_id_;
   std::unordered_map<client_socket*, uint64_t> ids_;
   std::shared_ptr<void> hold_; // While there are push-backs.

@@ -41,6 +41,7 @@ public:
       : request_budget(sliced_thread::slice_units_max()), store_(store), env_(env), began_(env.own_time()) {}
   std::chrono::nanoseconds duration() const override { return env_.own_time() - began_; }
   void before_read() override { store_.on_next_read(strong_store::if_cold::pause); }
+  bool may_pause() const override { return true; }
   bool suspend() override {
     sliced_thread::pause_if_due(true);
     on_work(0);

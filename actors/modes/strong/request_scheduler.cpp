@@ -90,6 +90,7 @@ replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::a
     return a;
   }
   a.what = replica_answer::kind::ran;
+  a.hot_key = x.hot_key;
   if (primary.leader().let_read(x.to.node, now))
     a.set_read_permit(primary.leader().permit_time(), primary.leader().committed());
   return a;
@@ -198,7 +199,8 @@ bool request_scheduler::has_time(lease_instant now) {
   return now < *began + turn_max;
 }
 
-/// A script that arrives off the lane is known to be slow (may_take_long), and is not tried inline.
+/// A script that arrives off the lane is known to be slow (may_take_long), and is not tried inline. One that has
+/// waited for locks is, because only then can it lead a group.
 void request_scheduler::attempt(waiting_request request, held_partition& x, bool on_lane) {
   x.follow_budget(context_.env());
   if (waits_for_other_partitions(request, x, context_)) {
@@ -206,7 +208,7 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
     return wait(std::move(request), wait_reason::eviction);
   }
   const auto& what = request.command.what;
-  if (!request.needs_slices && (on_lane || what.together || !has_script(what))) {
+  if (!request.needs_slices && (on_lane || request.uses_locks || what.together || !has_script(what))) {
     auto reason = try_inline(request, x);
     if (request.needs_slices && what.together) // Its gateway then sends the commands one by one.
       return answers_.answer_with(request, {});
@@ -239,7 +241,7 @@ sliced_requests::outcome request_scheduler::try_inline(waiting_request& request,
     inline_budget budget{x.store};
     reason = try_run(request.command, x, budget);
   } catch (const script_runner::too_long&) {
-    request.needs_slices = true;
+    request.needs_slices = !x.primary()->home().halve_group(request.command.id);
     reason = wait_reason::sliced_request;
   } catch (const strong_store::not_loaded& record) {
     request.needs_slices = ++request.loads == loads_max;
@@ -272,6 +274,12 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   // Idle blocked clients must not attract the primary. They poll for ever, and each move makes them register again.
   if (!reason && !only_counts && (changed || !protocol::strong::decode_wait_order(command.what)))
     held_.origins[x.id.bucket].count(command.from.node, now);
+  for (const auto& [id, from] : primary.take_served()) {
+    waiting_.drop_served(id, from);
+    ++ran_;
+    if (changed)
+      held_.origins[x.id.bucket].count(from.node, now);
+  }
   release_attempts(x);
   held_.wake(x);
   return reason;
@@ -375,7 +383,7 @@ void request_scheduler::go_on() {
 
 std::optional<lease_instant> request_scheduler::poll_due() const {
   if (loads_.empty() && !transactions_.awaits_disk())
-    return std::nullopt;
+    return transactions_.next_group_due();
   return !loads_.empty() && loads_.front().is_done() ? lease_instant{}
                                                      : context_.env().own_time() + std::chrono::microseconds{250};
 }

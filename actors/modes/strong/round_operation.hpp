@@ -15,9 +15,9 @@ namespace crema {
 
 class round_operation final : public strong_operation {
 public:
-  round_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits,
+  round_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits, protocol::strong::hot_keys& hints,
                   strong_requests::round_counts& counts)
-      : strong_operation(context, std::move(t), client, permits), counts_(counts) {}
+      : strong_operation(context, std::move(t), client, permits, hints), counts_(counts) {}
 
   void start() override;
   void on_answer(node_id from, replica_answer answer) override;

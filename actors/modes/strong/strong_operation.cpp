@@ -64,7 +64,18 @@ bool strong_operation::is_outdated(const protocol::ring& ring) const {
   return ring.since_of(partition) > epoch_ || (found != ring.roles.end() && found->second.since > epoch_);
 }
 
+/// Chooses the request's home. That must not change after the first copy, because only home keeps the reply.
+void strong_operation::follow_hint() {
+  constexpr size_t bytes_max = size_t{256} << 10;
+  if (!request.crosses || request.read_only || request.partition || hints_.empty() || request.value.size() > bytes_max)
+    return;
+  auto what = protocol::strong::decode_request(request.value);
+  if (const auto* key = what ? hints_.choose(*what, context_.now) : nullptr)
+    partition = bucket->partition_of(*key, context_.peers.ring().partitions());
+}
+
 void strong_operation::start() {
+  follow_hint();
   if (request.needs_outcome) {
     auto awaited = context_.env->shared.write().awaited.locked();
     if (!awaited->takes_pops() && !pushes_back(request))
@@ -140,6 +151,8 @@ bool strong_operation::would_wait_in_vain() const {
 void strong_operation::ask_primary() {
   if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
     return on_deadline();
+  if (protocol::planted(protocol::bug::retry_follows_hint) && !request.needs_outcome)
+    follow_hint();
   const auto* known = roles();
   if (known != nullptr && has_silenced_primary(*known))
     return abandon("its primary fell silent while it ran");
@@ -270,7 +283,9 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
       gate.set({}); // This node lacks the ring. A listing must learn that it needs locks before it takes this page.
     if (answer.permit_time().count() != 0)
       permits_[{bucket->id, partition}] = {context_.env->self, asked_at_, answer.permit_time(), answer.committed()};
-    return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));
+    if (answer.hot_key != 0)
+      hints_.add(answer.hot_key, context_.now);
+    return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data), answer.hot_key);
   }
   if (reads_here_ || (answer.status == errc::behind && !request.scripts.empty()))
     return ask_primary();
@@ -283,8 +298,9 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
   try_again_later();
 }
 
-void strong_operation::finish(std::string encoded) {
+void strong_operation::finish(std::string encoded, uint64_t hot_key) {
   client_reply r;
+  r.hot_key = hot_key;
   r.values.push_back({std::move(encoded)});
   context_.reply(*this, std::move(r));
 }

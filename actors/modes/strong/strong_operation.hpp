@@ -24,8 +24,8 @@ namespace crema {
 class strong_operation : public operation {
 public:
   /// @param client names this coordinator, of this process.
-  strong_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits)
-      : operation(context, std::move(t)), permits_(permits), client_(client), number_(id),
+  strong_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits, protocol::strong::hot_keys& hints)
+      : operation(context, std::move(t)), permits_(permits), hints_(hints), client_(client), number_(id),
         deadline_(began + primary_timeout(context.env->config)) {}
   ~strong_operation() override;
 
@@ -47,12 +47,13 @@ public:
   bool is_outdated(const protocol::ring& ring) const override;
 
 protected:
-  void finish(std::string encoded);
+  void finish(std::string encoded, uint64_t hot_key = 0);
   void give_up(const std::string& why);
 
   strong_requests::permits& permits_;
 
 private:
+  void follow_hint();
   bool read_here();
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }
@@ -70,6 +71,7 @@ private:
   void try_again_later();
   const protocol::strong::partition_roles* roles() const;
 
+  protocol::strong::hot_keys& hints_;
   uint64_t client_;
   uint64_t number_;
   protocol::monotonic deadline_;

@@ -13,8 +13,8 @@ strong_requests::strong_requests(operation_context& context) : context_(context)
 
 std::unique_ptr<operation> strong_requests::begin(request_state t) {
   if (t.request.read_only && t.request.crosses && !t.bucket->in_one_partition)
-    return std::make_unique<round_operation>(context_, std::move(t), client_, permits_, rounds_);
-  return std::make_unique<strong_operation>(context_, std::move(t), client_, permits_);
+    return std::make_unique<round_operation>(context_, std::move(t), client_, permits_, hot_keys_, rounds_);
+  return std::make_unique<strong_operation>(context_, std::move(t), client_, permits_, hot_keys_);
 }
 
 void strong_requests::count(std::map<std::string, uint64_t>& counters) const {

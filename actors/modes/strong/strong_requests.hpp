@@ -3,6 +3,7 @@
 
 #include "actors/coordinator/operation.hpp"
 #include "protocol/modes/strong/log/log_runs.hpp"
+#include "protocol/modes/strong/transactions/hot_keys.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -36,6 +37,7 @@ private:
   operation_context& context_;
   uint64_t client_;
   permits permits_;
+  protocol::strong::hot_keys hot_keys_;
   round_counts rounds_;
 };
 

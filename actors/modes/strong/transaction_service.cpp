@@ -113,8 +113,18 @@ void transaction_service::on_time() {
   }
 }
 
+std::optional<lease_instant> transaction_service::next_group_due() const {
+  std::optional<lease_instant> first;
+  for (const auto* x : held_.busy)
+    if (const auto* primary = x->primary(); primary != nullptr && primary->home().groups().has_pauses())
+      if (auto due = primary->home().groups().next_due(); due && (!first || due < first))
+        first = due;
+  return first;
+}
+
 void transaction_service::add(const protocol::strong::partition_tally& x) {
-  transactions_ += x.transactions;
+  transactions_ += x.transactions + x.grouped;
+  grouped_ += x.grouped;
   restarts_ += x.restarts;
   lock_waits_ += x.lock_waits;
 }
@@ -137,6 +147,7 @@ void transaction_service::count(std::map<std::string, uint64_t>& counters) const
   counters["strong_commit_records"] += commit_records;
   counters["strong_transactions"] += transactions_;
   counters["strong_transaction_restarts"] += restarts_;
+  counters["strong_grouped_requests"] += grouped_;
   counters["strong_lock_waits"] += lock_waits_;
 }
 

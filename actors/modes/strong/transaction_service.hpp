@@ -29,6 +29,8 @@ public:
   bool awaits_disk() const { return !delayed_.empty(); }
   /// Forgets the delays of steps that are no longer due.
   void on_time();
+  /// The time at which a flush ends the next pause between two groups of requests.
+  std::optional<lease_instant> next_group_due() const;
 
   void add(const protocol::strong::partition_tally& x);
   void count(std::map<std::string, uint64_t>& counters) const;
@@ -46,7 +48,7 @@ private:
   held_partitions& held_;
   std::map<vnode_id, delay> delayed_;
   std::vector<std::pair<vnode_id, protocol::strong::transaction_message>> large_;
-  uint64_t transactions_ = 0, restarts_ = 0, lock_waits_ = 0;
+  uint64_t transactions_ = 0, restarts_ = 0, grouped_ = 0, lock_waits_ = 0;
 };
 
 } // namespace crema

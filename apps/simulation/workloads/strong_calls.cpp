@@ -70,7 +70,7 @@ void run_request(world& w, size_t node, bucket_id bucket, const std::string& key
   r.value = protocol::strong::encode(what);
   r.read_only = protocol::strong::read_only(what);
   const auto* settings = w.rings().front().ring->find_bucket(bucket);
-  r.crosses = r.read_only && settings != nullptr && !settings->in_one_partition && names_other_slots(what, key);
+  r.crosses = settings != nullptr && !settings->in_one_partition && names_other_slots(what, key);
   auto end = [&w, done](const result<commands::reply>& told) { w.after({}, [done, told] { done(told); }); };
   r.explain = true;
   auto answered = [&w, end, key](const client_reply& told) {

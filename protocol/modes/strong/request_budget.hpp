@@ -15,6 +15,8 @@ public:
 
   /// Called before each read from the store.
   virtual void before_read() {}
+  /// True if the request runs in slices.
+  virtual bool may_pause() const { return false; }
   /// Lets others run until the request's next slice. @returns false if the request cannot be paused.
   virtual bool suspend() { return false; }
   /// The time since the request began, if it may have been paused.

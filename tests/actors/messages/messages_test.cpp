@@ -51,8 +51,7 @@ auto fields(const replica_op& x) {
                   x.data, x.context, x.ttl_ms, x.dot_replica, x.dot_counter, x.time, x.expires_at, x.by_clock);
 }
 auto fields(const replica_answer& x) {
-  return std::tie(x.request, x.what, x.status, x.durable, x.dot_replica, x.dot_counter, x.time, x.digest, x.clock,
-                  x.data);
+  return std::tie(x.request, x.what, x.status, x.durable, x.dot_replica, x.dot_counter, x.time, x.digest, x.clock, x.data, x.hot_key);
 }
 
 /// One of each kind, with all that its kind names.
@@ -173,6 +172,7 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   may_look.dot_counter = 6;
   may_look.data = "reply";
   may_look.has_crossed = true;
+  may_look.hot_key = 7;
   y.answers.emplace_back().what = replica_answer::kind::ran;
   auto answers = round_trip(system_, y).answers;
   ASSERT_EQ(answers.size(), 2U);

@@ -35,6 +35,7 @@ public:
     bool changed = false;
     std::string refusal{}; ///< If not empty, nothing was done, and the request may succeed later.
     std::optional<commands::blocked_on> blocked{};
+    uint64_t hot_key = 0; ///< As in `answer`.
   };
 
   /// @param pipeline_bytes_max a pipeline that writes more is undone, and its gateway sends the commands one by one.

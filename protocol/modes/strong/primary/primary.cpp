@@ -42,12 +42,14 @@ std::optional<wait_reason> primary::run_unless_locked(const client_command& x, w
   std::optional<wait_reason> reason;
   if (auto order = decode_wait_order(x.what)) {
     reason = run_wait_order(*order, x, wall, now, budget);
+    now += budget.duration();
   } else if (auto step = execute(x, x.what, nullptr, wall, now, budget); std::holds_alternative<wait_reason>(step)) {
     reason = std::get<wait_reason>(step);
   } else {
     now += budget.duration(); // Its reply is kept from its end on.
-    conclude(x, std::get<execution::outcome>(std::move(step)), wall, now);
+    conclude(x.id, x.from, std::get<execution::outcome>(std::move(step)), wall, now);
   }
+  conclude_followers(wall, now);
   release_writers(now);
   return reason;
 }
@@ -68,17 +70,17 @@ std::variant<execution::outcome, wait_reason> primary::execute(const client_comm
   if (room == room_verdict::wait)
     return wait_reason::eviction;
   auto full = leader_.full_disks(now);
-  home_attempts::turn turn{x.id, what, wall, now, budget, full, room == room_verdict::refuse};
+  home_attempts::turn turn{x.id, x.from, what, wall, now, budget, full, room == room_verdict::refuse};
   if (waiter != nullptr)
     turn.waiter = remote_waiter{*waiter, x.from.node, what.commands.back()};
-  if (auto done = home_.advance(turn))
-    return std::move(*done);
-  return home_.is_ready(x.id) ? wait_reason::sliced_request : wait_reason::attempt;
+  return home_.advance(turn);
 }
 
 std::variant<execution::outcome, wait_reason> primary::execute_here(const client_command& x, const request& what,
                                                                     const wait_ticket* waiter, wall_time wall,
                                                                     lease_instant now, request_budget& budget) {
+  if (waiter != nullptr && keys_.waits.has_to_wait(*waiter, what.commands.back(), x.id))
+    return wait_reason::older_client;
   auto was_blocked = waiter != nullptr && waiter->order != wait_ticket::newcomer;
   auto room = was_blocked ? room_verdict::run : evictor_.make_room_for(what, wall);
   if (room == room_verdict::wait && waiter == nullptr)
@@ -114,17 +116,12 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
   auto& waits = keys_.waits;
   const auto& command = x.what.commands.back();
   if (order.what == wait_order::kind::attempt) {
-    if (!home_.has(x.id) && waits.has_to_wait(order.ticket, command, x.id))
-      return wait_reason::older_client;
     auto step = execute(x, {{command}, false, {}}, &order.ticket, wall, now, budget);
     if (const auto* reason = std::get_if<wait_reason>(&step))
       return *reason;
     auto& done = std::get<execution::outcome>(step);
-    if (!done.blocked && done.refusal.empty()) {
-      done.told = reply::array_of(std::move(done.told));
-      waits.leave(order.ticket);
-    }
-    conclude(x, std::move(done), wall, now + budget.duration());
+    end_wait(order.ticket, done);
+    conclude(x.id, x.from, std::move(done), wall, now + budget.duration());
     return std::nullopt;
   }
   if (order.what == wait_order::kind::poll) {
@@ -137,11 +134,32 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
   return std::nullopt;
 }
 
+void primary::end_wait(const wait_ticket& ticket, execution::outcome& done) {
+  if (done.blocked || !done.refusal.empty())
+    return;
+  done.told = reply::array_of(std::move(done.told));
+  keys_.waits.leave(ticket);
+}
+
+void primary::conclude_followers(wall_time wall, lease_instant now) {
+  for (auto& x : home_.take_served()) {
+    if (x.ticket)
+      end_wait(*x.ticket, x.done);
+    if (planted(bug::group_replies_early))
+      at_once_.push_back({x.from, encode(x.done.told)});
+    if (planted(bug::one_reply_per_group))
+      x.done.changed = false;
+    conclude(x.id, x.from, std::move(x.done), wall, now);
+    served_.emplace_back(x.id, x.from);
+  }
+}
+
 /// Queues the answer to a request that was executed.
-void primary::conclude(const client_command& x, execution::outcome done, wall_time wall, lease_instant now) {
+void primary::conclude(request_id id, asker from, execution::outcome done, wall_time wall, lease_instant now) {
   if (!done.refusal.empty())
-    return at_once_.push_back({x.from, std::move(done.refusal), true});
-  answer told{x.from, encode_and_free(std::move(done.told))};
+    return at_once_.push_back({from, std::move(done.refusal), true});
+  answer told{from, encode_and_free(std::move(done.told))};
+  told.hot_key = done.hot_key;
   if (!done.changed) {
     reads_.add(keys_.open.newest(), std::move(told));
     make_offers(nullptr, wall, now);
@@ -149,7 +167,7 @@ void primary::conclude(const client_command& x, execution::outcome done, wall_ti
   }
   ++replica_.tally.changes;
   ++writes_count_;
-  retention_.keep({x.id.client, x.id.number, told.reply}, now);
+  retention_.keep({id.client, id.number, told.reply}, now);
   if (!make_offers(&told, wall, now))
     writes_.add(keys_.open.at(), std::move(told));
 }
@@ -204,6 +222,7 @@ void primary::step_transactions(wall_time wall, lease_instant now, request_budge
   exchange_transactions(now);
   for (const auto& m : driver_.take_answers())
     home_.on_answer(m);
+  home_.release_leaders();
 }
 
 transaction_outbox primary::take_transactions(lease_instant now) {
@@ -211,6 +230,7 @@ transaction_outbox primary::take_transactions(lease_instant now) {
     participant_.on_committed(now);
     driver_.on_committed(leader_.committed());
   }
+  home_.on_committed(leader_.committed(), now);
   exchange_transactions(now);
   return std::exchange(for_others_, {});
 }
@@ -281,6 +301,7 @@ void primary::on_time(lease_instant now, const log_leader::send_fn& send) {
   keys_.views.on_time(now);
   participant_.on_time(now);
   home_.on_tick();
+  home_.disband_stalled(now);
   if (serves())
     driver_.on_time(now);
   if (participant_.pause()) // There may be no step for long, and withdrawals must not wait for one.

@@ -53,6 +53,9 @@ public:
   }
   /// The requests that need not wait for an older client any more.
   std::vector<request_id> take_released() { return keys_.waits.take_released(); }
+  /// The waiting requests that the last try_run() has run in the same group, each with the sender that is answered.
+  /// The caller has to drop those copies before it refuses or runs any request.
+  std::vector<std::pair<request_id, asker>> take_served() { return std::exchange(served_, {}); }
   /// The number of requests that have changed something.
   uint64_t writes() const { return writes_count_; }
   /// The reply to a read that need not wait for a disk, a backup or a lease. Nothing: the request has to be run.
@@ -64,7 +67,7 @@ public:
   /// Neither reads nor changes keys.
   void on_transaction(transaction_message m, lease_instant now);
   bool has_transaction_work() const {
-    return !outbox_.empty() || participant_.has_work() || driver_.has_answers() ||
+    return !outbox_.empty() || participant_.has_work() || driver_.has_answers() || home_.groups().has_released() ||
            (participant_.pause() && !home_.is_running());
   }
   /// Called before each tick while a request is between two slices. The next step outside of it ends the pause.
@@ -73,7 +76,7 @@ public:
   void step_transactions(wall_time wall, lease_instant now, request_budget& budget);
   /// True while a message is to be sent, now or after a commit.
   bool has_transactions() const {
-    return has_transaction_work() || !for_others_.empty() || participant_.is_busy() || driver_.awaits_commit();
+    return has_transaction_work() || !for_others_.empty() || participant_.is_busy() || driver_.awaits_commit() || home_.groups().has_pauses();
   }
   /// The messages for the primaries of other partitions.
   transaction_outbox take_transactions(lease_instant now);
@@ -143,7 +146,10 @@ private:
   std::variant<execution::outcome, wait_reason> execute_here(const client_command& x, const request& what,
                                                              const wait_ticket* waiter, wall_time wall,
                                                              lease_instant now, request_budget& budget);
-  void conclude(const client_command& x, execution::outcome done, wall_time wall, lease_instant now);
+  /// Ends the wait of a blocked client, if the outcome of its attempt serves it.
+  void end_wait(const wait_ticket& ticket, execution::outcome& done);
+  void conclude(request_id id, asker from, execution::outcome done, wall_time wall, lease_instant now);
+  void conclude_followers(wall_time wall, lease_instant now);
   bool make_offers(answer* writer, wall_time wall, lease_instant now);
   void release_writers(lease_instant now);
 
@@ -160,6 +166,7 @@ private:
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;
   std::vector<answer> at_once_; // These wait for no commit.
+  std::vector<std::pair<request_id, asker>> served_;
   uint64_t writes_count_ = 0;
   std::optional<position> sweeps_after_; // More keys have expired than this entry removes.
   bool waits_for_lease_ = false, has_unknown_changes_;

@@ -45,6 +45,12 @@ void waiting_requests::drop(request_id id) {
     take(found->second);
 }
 
+void waiting_requests::drop_served(request_id id, const asker& answered) {
+  const auto* x = find(id);
+  if (x != nullptr && x->command.from.source == answered.source && x->command.from.request == answered.request)
+    take(x->arrival);
+}
+
 waiting_request waiting_requests::take(uint64_t arrival) {
   auto x = std::move(all_.extract(arrival).mapped());
   by_id_.erase(x.command.id);

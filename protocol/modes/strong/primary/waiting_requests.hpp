@@ -52,6 +52,8 @@ public:
   void release(request_id id, wait_reason reason);
   /// Forgets the request, because a newer copy has arrived.
   void drop(request_id id);
+  /// Forgets a request that has run in a group. A newer copy than the answered one stays, and finds the kept reply.
+  void drop_served(request_id id, const asker& answered);
 
   /// @pre has_line(partition)
   waiting_request take_first(vnode_id partition) { return take(*lines_.at(partition).begin()); }

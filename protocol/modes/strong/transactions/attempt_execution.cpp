@@ -3,6 +3,7 @@
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
+#include "protocol/modes/strong/transactions/attempt_groups.hpp"
 #include "protocol/modes/strong/transactions/tree_placement.hpp"
 
 #include <numeric>
@@ -26,29 +27,71 @@ std::vector<partition_id> consecutive_partitions(partition_id first, size_t coun
 
 } // namespace
 
-std::optional<attempt_draft> attempt_execution::draft(const request& x, const full_owners& full, bool is_over_budget,
-                                                      bool was_blocked) {
+/// The leader's keyspace collects the pages and events of all members.
+std::optional<attempt_draft> attempt_execution::draft(const full_owners& full, bool is_over_budget, bool was_blocked) {
   attempt_.pace.begin_run();
-  no_touch_ = x.no_touch;
-  if (!x.transaction && !has_script(x)) // The gateway lists more keys from snapshots.
-    listed_keys_left_ = all_keys_max;
   std::function<bool()> goes_on = [this] { return attempt_.pace.take_step(); };
-  auto options = options_for(x, full, is_over_budget);
-  options.seed = attempt_.seed;
-  options.uses = this;
-  options.script_goes_on = &goes_on;
-  keyspace keys{*this, wall().ms, options};
+  auto options_of = [&](const member& x) {
+    auto options = options_for(x.what, full, is_over_budget);
+    options.seed = x.seed;
+    options.uses = this;
+    options.script_goes_on = &goes_on;
+    return options;
+  };
+  const auto& members = attempt_.members;
+  auto& keys = leader_keys_.emplace(static_cast<stored_keys&>(*this), wall().ms, options_of(members.front()));
   keys.was_blocked = was_blocked;
   try {
     check_size();
-    if (auto changes = evaluate(x, full, keys, draft_.done); changes && !attempt_.pace.is_guessing())
-      divide(x, full, std::move(*changes), keys);
+    auto has_run = run_member(members.front().what, full, keys);
+    for (size_t i = 1; has_run && i < members.size(); ++i) {
+      keyspace own{*this, wall().ms, options_of(members[i])};
+      own.was_blocked = was_blocked;
+      has_run = run_member(members[i].what, full, own);
+      keys.absorb(own);
+    }
+    if (!has_run && is_group())
+      draft_.members_max = draft_.done.size() - 1;
+    if (has_run && !attempt_.pace.is_guessing())
+      divide(full, keys);
   } catch (const commands::run_interrupted&) {
     return std::nullopt;
   } catch (commands::request_aborted& aborted) {
-    draft_ = {{reply::error(std::move(aborted.error))}};
+    fail_with({reply::error(std::move(aborted.error))});
   }
   return attempt_.pace.is_guessing() ? std::nullopt : std::optional{std::move(draft_)};
+}
+
+bool attempt_execution::run_member(const request& x, const full_owners& full, keyspace& keys) {
+  no_touch_ = x.no_touch;
+  if (!x.transaction && !has_script(x)) // The gateway lists more keys from snapshots.
+    listed_keys_left_ = all_keys_max;
+  auto& done = draft_.done.emplace_back();
+  auto changes = evaluate(x, full, keys, done);
+  if (!changes)
+    return false;
+  done.changed = !changes->empty();
+  if (keys.is_flushed())
+    draft_.reports.push_back(key_change::of_everything());
+  else if (done.changed && !attempt_.pace.is_guessing())
+    draft_.reports.push_back(change_of(x, *changes, budget()));
+  if (changes_.empty())
+    changes_.swap(*changes);
+  for (auto& [key, holds] : *changes)
+    changes_[key] = std::move(holds);
+  return true;
+}
+
+void attempt_execution::require_own_attempt() const {
+  if (is_group())
+    throw commands::request_aborted{};
+}
+
+void attempt_execution::fail_with(outcome done) {
+  draft_ = {};
+  draft_.done.push_back(std::move(done));
+  if (is_group())
+    draft_.members_max = attempt_.members.size() / 2;
 }
 
 /// A command cannot go on without a page, but the next commands can tell which pages they need. They run without the
@@ -66,20 +109,17 @@ reply attempt_execution::run_command(const arguments& args, keyspace& keys) {
 }
 
 /// After a flush, the locks on all partitions cover the changed keys.
-void attempt_execution::divide(const request& x, const full_owners& full, key_changes changes, keyspace& keys) {
-  for (const auto& change : changes) {
+void attempt_execution::divide(const full_owners& full, keyspace& keys) {
+  const auto& x = attempt_.members.front().what;
+  for (const auto& change : changes_) {
     budget().charge_items();
     if (!keys.is_flushed())
       attempt_.records.key(change.first);
   }
   if (!attempt_.records.is_complete())
     await_records();
-  if (keys.is_flushed())
-    draft_.report = key_change::of_everything();
-  else if (!changes.empty())
-    draft_.report = change_of(x, changes, budget());
   auto written_bytes = keys.pages().bytes();
-  draft_.changes = divide_changes(std::move(changes), keys, home());
+  draft_.changes = divide_changes(std::exchange(changes_, {}), keys, home());
   auto counts = keys.is_flushed() ? ask_all(internal::counts()) : std::vector<const reply*>{};
   for (size_t at = 0; at < counts.size(); ++at)
     if (counted_keys_in(*counts[at]) > 0)
@@ -92,7 +132,7 @@ void attempt_execution::divide(const request& x, const full_owners& full, key_ch
     if (auto found = usable_.find(at); found != usable_.end())
       part.usable = found->second;
   }
-  draft_.done.changed = !draft_.changes.empty();
+  draft_.done.front().changed = !draft_.changes.empty();
   if (!is_put_back(x))
     require_room(full, written_bytes);
 }
@@ -111,13 +151,15 @@ void attempt_execution::require_room(const full_owners& full, uint64_t written_b
       storing.push_back(&part);
   }
   auto bytes = key_bytes + page_bytes;
+  if (bytes > attempt_groups::bytes_max) // Only a lone request can apply its changes in slices.
+    require_own_attempt();
   if (bytes <= small_write_bytes)
     return;
   auto has_copied = page_bytes > written_bytes + small_write_bytes;
   for (auto* part : storing)
     part->usable = std::min(part->usable, has_copied ? commands::free_space::enough : commands::free_space::reserve);
   if (!full.fits(2 * bytes)) // As in refusal_of_changes().
-    draft_ = {lack_of_room(full, 2 * bytes)};
+    fail_with(lack_of_room(full, 2 * bytes));
 }
 
 void attempt_execution::check_size() const {
@@ -128,12 +170,16 @@ void attempt_execution::check_size() const {
 }
 
 void attempt_execution::await_records() {
+  if (attempt_.pace.may_wait())
+    require_own_attempt();
   if (!attempt_.pace.may_wait() || !attempt_.wait())
     throw commands::run_interrupted{};
   check_size();
 }
 
 std::optional<entry> attempt_execution::read(const std::string& key) {
+  if (auto changed = changes_.find(key); changed != changes_.end())
+    return changed->second;
   const auto* found = attempt_.records.key(key);
   if (found == nullptr && attempt_.pace.take_key_wait()) {
     await_records();
@@ -154,6 +200,8 @@ std::optional<entry> attempt_execution::read(const std::string& key) {
 /// Home's own pages cannot change while their key is locked.
 std::string attempt_execution::read_page(const std::string& name) {
   attempt_.pace.on_read();
+  if (leader_keys_ && leader_keys_->pages().has(name))
+    return leader_keys_->pages().read_page(name);
   if (route_of(name) == home().partition)
     return execution::read_page(without_route(name));
   if (route_of(name) >= home().partitions)
@@ -173,6 +221,7 @@ std::string attempt_execution::read_page(const std::string& name) {
 std::string attempt_execution::new_tree_id() { return unplaced_tree_id(home().partition, execution::new_tree_id()); }
 
 reply attempt_execution::ask_about(const std::string& key, const arguments& command) {
+  require_own_attempt();
   budget().charge(commands::stored_read_units);
   auto at = home().partition_of(key);
   attempt_.records.key(key);
@@ -191,6 +240,7 @@ std::vector<const reply*> attempt_execution::ask_all(const arguments& command, b
 
 std::vector<const reply*> attempt_execution::ask_each(const std::vector<partition_id>& partitions,
                                                       const arguments& command, bool takes_locks) {
+  require_own_attempt();
   budget().charge_items(partitions.size());
   if (attempt_.pace.is_guessing()) // A guess is not worth locks on all partitions.
     throw commands::run_interrupted{};

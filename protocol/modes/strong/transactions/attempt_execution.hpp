@@ -1,5 +1,5 @@
-// One run of a request over the records that its attempt has fetched. The commands see one keyspace, as in a bucket of
-// one partition. A run changes nothing: its result is a draft.
+// One run of a group of requests over the records that their attempt has fetched. The commands see one keyspace, as in
+// a bucket of one partition, and each request sees the changes of those before it. A run changes nothing: its result is a draft.
 //
 // Invariant: a run that has missed a record has no result.
 #pragma once
@@ -12,30 +12,36 @@
 
 namespace crema::protocol::strong {
 
-/// The effects of a request, if its attempt commits.
+/// The effects of a group, if its attempt commits.
 struct attempt_draft {
-  execution::outcome done{};
+  /// The outcome of each member. That of the leader counts as `changed` if any member has changed something.
+  std::vector<execution::outcome> done{};
   std::map<partition_id, partition_changes> changes{};
-  std::optional<key_change> report{};                     ///< For tracking clients.
+  std::vector<key_change> reports{};                      ///< For tracking clients.
   std::vector<std::pair<partition_id, arguments>> uses{}; ///< Commands that record the uses of keys.
+  std::optional<size_t> members_max{}; ///< If set, the draft is void, and a group of at most this size is to try.
 };
 
 class attempt_execution final : execution, commands::key_uses {
 public:
+  struct member {
+    const request& what;
+    uint64_t seed;
+  };
   struct attempt_parts {
     fetched_records& records;
     run_pace& pace;
     /// Sends the queries, and suspends the run until they are answered. Returns false if the run has to end instead.
     std::function<bool()> wait;
-    uint64_t seed;
+    std::vector<member> members;
     bool collects_uses;
   };
 
   attempt_execution(primary_keys& all, wall_time wall, request_budget& budget, attempt_parts attempt)
       : execution(all, attempt.records.fix_time(wall), budget, role::home), attempt_(std::move(attempt)) {}
 
-  /// The arguments are those of execution::run(). Nothing: the request has to run again with more records.
-  std::optional<attempt_draft> draft(const request& x, const full_owners& full, bool is_over_budget, bool was_blocked);
+  /// The arguments are those of execution::run(). Nothing: the group has to run again with more records.
+  std::optional<attempt_draft> draft(const full_owners& full, bool is_over_budget, bool was_blocked);
 
 private:
   reply run_command(const arguments& args, keyspace& keys) override;
@@ -61,7 +67,15 @@ private:
   uint64_t frequency_of(const std::string& key) override;
 
   const partition_settings& home() const { return attempt_.records.home(); }
-  void divide(const request& x, const full_owners& full, key_changes changes, keyspace& keys);
+  bool is_group() const { return attempt_.members.size() > 1; }
+  /// @returns false if the member has failed or was refused.
+  bool run_member(const request& x, const full_owners& full, keyspace& keys);
+  /// Fails the running member of a group, because a group cannot be suspended, and because participants would answer
+  /// commands without the changes of earlier members.
+  void require_own_attempt() const;
+  /// Voids the changes. A lone request gets this outcome, and a group is halved.
+  void fail_with(outcome done);
+  void divide(const full_owners& full, keyspace& keys);
   /// @param written_bytes the size of the pages that the commands themselves have written.
   void require_room(const full_owners& full, uint64_t written_bytes);
   void check_size() const;
@@ -78,6 +92,9 @@ private:
 
   attempt_parts attempt_;
   attempt_draft draft_;
+  // The changes of the members that have run.
+  key_changes changes_;
+  std::optional<keyspace> leader_keys_;
   bucket_listing listing_;
   std::map<partition_id, commands::free_space> usable_; // Of the partitions to which commands have added data.
   std::set<partition_id> budgeted_;                     // Those that have to be within their budgets.

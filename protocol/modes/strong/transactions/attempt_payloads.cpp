@@ -153,8 +153,8 @@ std::string encode(const record_query& x) {
   out.put(x.keys);
   out.put(x.pages);
   out.put(x.commands);
-  if (x.waiter)
-    put_waiter(out, *x.waiter);
+  for (const auto& waiter : x.waiters)
+    put_waiter(out, waiter);
   return bytes;
 }
 
@@ -164,8 +164,8 @@ std::optional<record_query> decode_record_query(std::string_view bytes) {
   in.get(x.keys);
   in.get(x.pages);
   in.get(x.commands);
-  if (in.left() > 0)
-    x.waiter = get_waiter(in);
+  while (in.ok() && in.left() > 0)
+    x.waiters.push_back(get_waiter(in));
   for (const auto& args : x.commands)
     if (args.empty())
       in.fail();
@@ -180,7 +180,10 @@ std::string encode(const record_answer& x) {
   out.put(x.replies);
   out.flag(x.has_older_offer);
   out.varint(x.next_order);
-  out.put(x.generation);
+  if (x.generations.empty())
+    out.put(std::string{});
+  for (const auto& generation : x.generations)
+    out.put(generation);
   return bytes;
 }
 
@@ -192,7 +195,9 @@ std::optional<record_answer> decode_record_answer(std::string_view bytes) {
   in.get(x.replies);
   x.has_older_offer = in.flag();
   x.next_order = in.varint();
-  in.get(x.generation);
+  do
+    in.get(x.generations.emplace_back());
+  while (in.ok() && in.left() > 0);
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 

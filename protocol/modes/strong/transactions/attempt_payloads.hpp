@@ -20,7 +20,7 @@ struct record_query {
   bool omits_strings = false; ///< The lengths of strings are enough.
   std::vector<std::string> keys{}, pages{};
   std::vector<arguments> commands{}; ///< These change no key. They run only when all `keys` are answered.
-  std::optional<remote_waiter> waiter{};
+  std::vector<remote_waiter> waiters{}; ///< Oldest first. Releases before first_with_lock_modes take at most one.
 };
 
 /// Each list answers the beginning of the query's list, as far as the size of an answer allows.
@@ -28,9 +28,10 @@ struct record_answer {
   std::vector<std::optional<entry>> keys{};
   std::vector<std::string> pages{}; ///< A missing or damaged page is empty.
   std::vector<reply> replies{};
-  bool has_older_offer = false;
-  uint64_t next_order = 0;  ///< A new waiter with this order is behind all others.
-  std::string generation{}; ///< See wait_registration.
+  uint64_t next_order = 0; ///< A new waiter with this order is behind all others.
+  /// An item for each waiter, up to the first one that has to make way for an older client. See wait_registration.
+  std::vector<std::string> generations{};
+  bool has_older_offer = false; ///< The first waiter has to make way.
 };
 
 /// What an attempt changes in one partition. Prepare records store it.

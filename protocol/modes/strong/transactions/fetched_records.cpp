@@ -64,7 +64,7 @@ void fetched_records::ask(partition_id at, wishes& x) {
     bytes += query.keys.emplace_back(slot->first).size();
     // A crowd of idle workers must not take turns because one of them has found a job.
     auto is_upgradable = !is_shared_ && !is_exclusive_ && !slot->second.is_written &&
-                         (blank_.waiter || !driver_.contended().has(slot->first));
+                         (!blank_.waiters.empty() || !driver_.contended().has(slot->first));
     if (slot->second.takes_lock)
       (is_upgradable ? locks.upgradable : locks.keys).push_back(slot->first);
     if (query.keys.size() == items_max() || bytes > name_bytes_max)
@@ -74,8 +74,8 @@ void fetched_records::ask(partition_id at, wishes& x) {
   for (auto slot = x.commands.begin();
        query.keys.size() == x.keys.size() && slot != x.commands.end() && query.commands.size() < items_max(); ++slot)
     query.commands.push_back((*slot)->first.second);
-  if (x.waiter)
-    query.waiter = std::exchange(x.waiter, std::nullopt);
+  if (!x.waiters.empty())
+    query.waiters = x.waiters;
   x.is_asked = true;
   driver_.lock(id_, at, std::move(locks), encode(query));
 }
@@ -86,7 +86,7 @@ bool fetched_records::on_granted(partition_id at, std::string_view data) {
   if (told && told->has_older_offer)
     make_way(at, x);
   if (!told || told->has_older_offer || told->keys.size() > x.keys.size() || told->pages.size() > x.pages.size() ||
-      told->replies.size() > x.commands.size())
+      told->replies.size() > x.commands.size() || told->generations.size() < x.waiters.size())
     return false;
   for (auto& holds : told->keys) {
     on_key(at, x.keys.front()->second, std::move(holds));
@@ -103,7 +103,12 @@ bool fetched_records::on_granted(partition_id at, std::string_view data) {
     x.commands.front()->second = std::move(one);
     x.commands.pop_front();
   }
-  participants_[at] += told->generation;
+  auto& registered = participants_[at];
+  for (size_t i = 0; i < x.waiters.size(); ++i)
+    registered[x.waiters[i].ticket] = std::move(told->generations[i]);
+  if (x.waiters.empty() && told->generations.size() < blank_.waiters.size())
+    first_hindered_ = std::min(first_hindered_, told->generations.size());
+  x.waiters.clear();
   next_order_ = std::max(next_order_, told->next_order);
   if (is_full() || (x.keys.empty() && x.pages.empty() && x.commands.empty()))
     wanted_.erase(at);
@@ -114,7 +119,7 @@ bool fetched_records::on_granted(partition_id at, std::string_view data) {
 
 /// A new client waits until the offers are claimed, as in one partition. A woken one has an element of its own coming.
 void fetched_records::make_way(partition_id at, const wishes& x) {
-  if (!blank_.waiter || blank_.waiter->ticket.order != wait_ticket::newcomer)
+  if (blank_.waiters.empty() || blank_.waiters.front().ticket.order != wait_ticket::newcomer)
     return;
   lock_set locks;
   locks.after_offers = true;

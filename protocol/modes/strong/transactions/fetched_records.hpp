@@ -31,7 +31,7 @@ public:
   const reply* reply_to(partition_id at, const arguments& command, bool locks_all = false);
   /// Asks for a key that no run has read yet. @param writes its lock is exclusive, and otherwise shared.
   void prefetch(const std::string& name, bool writes) { slot_of(name, true).is_written |= writes; }
-  void enter(partition_id at, remote_waiter waiter) { wanted_[at].waiter = std::move(waiter); }
+  void enter(partition_id at, remote_waiter waiter) { wanted_[at].waiters.push_back(std::move(waiter)); }
 
   void send();
   /// Sends the partition's next query. @returns false if the attempt has to begin again: the answer is malformed, or an
@@ -46,8 +46,10 @@ public:
 
   /// The time of all runs, which the first call decides. It is before the next deadline of every fetched key.
   wall_time fix_time(wall_time wall);
-  /// The partitions that have answered, each with the generation of the waiter that it has registered, if any.
-  const std::map<partition_id, std::string>& participants() const { return participants_; }
+  /// The partitions that have answered, each with the generations of the waiters that it has registered.
+  const std::map<partition_id, std::map<wait_ticket, std::string>>& participants() const { return participants_; }
+  /// The index of the first blocked member that has to make way for an older client outside the group, or SIZE_MAX.
+  size_t first_hindered() const { return first_hindered_; }
   uint64_t next_order() const { return next_order_; }
   bool has_run() const { return time_.has_value(); }
   /// Visits the keys that a run has read, or has tried to.
@@ -69,7 +71,7 @@ private:
     std::list<key_slots::iterator> keys{};
     std::list<std::string> pages{};
     std::list<reply_slots::iterator> commands{};
-    std::optional<remote_waiter> waiter{};
+    std::vector<remote_waiter> waiters{};
     bool locks_all = false, is_asked = false;
   };
 
@@ -87,11 +89,11 @@ private:
   fetched_pages pages_;
   reply_slots replies_;
   std::map<partition_id, wishes> wanted_;
-  std::map<partition_id, std::string> participants_;
+  std::map<partition_id, std::map<wait_ticket, std::string>> participants_;
   std::optional<wall_time> time_;
   expiry_ms next_deadline_ = 0;
   uint64_t next_order_ = 0;
-  size_t bytes_ = 0;
+  size_t bytes_ = 0, first_hindered_ = SIZE_MAX;
 };
 
 } // namespace crema::protocol::strong

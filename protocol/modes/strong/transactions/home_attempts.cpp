@@ -24,20 +24,47 @@ private:
   const T*& pointer_;
 };
 
+bool is_woken(const std::optional<remote_waiter>& x) { return x && x->ticket.order != wait_ticket::newcomer; }
+
+attempt_groups::key_hashes hashes_of_yield(const lock_set& locks) {
+  constexpr size_t hashes_max = 64;
+  attempt_groups::key_hashes hashes;
+  for (const auto* keys : {&locks.keys, &locks.upgradable})
+    for (auto key = keys->begin(); key != keys->end() && hashes.size() < hashes_max; ++key)
+      hashes.push_back(hash_of_key(*key));
+  return hashes;
+}
+
 } // namespace
 
-std::optional<execution::outcome> home_attempts::advance(const turn& x) {
+std::variant<execution::outcome, wait_reason> home_attempts::advance(const turn& x) {
   if (auto refusal = has(x.id) ? std::nullopt : refusal_during_upgrade(x))
-    return refusal;
+    return std::move(*refusal);
+  join_line(x);
+  if (!(groups_.leader_of(x.id) == x.id))
+    return wait_reason::attempt;
+  if (x.waiter && requests_.count(x.id) == 0 && keys_.waits.has_to_wait(x.waiter->ticket, x.waiter->command, x.id))
+    return wait_reason::older_client;
+  constexpr auto run_again = wait_reason::sliced_request;
   auto& state = state_of(x);
+  const auto& attempt = state.attempt;
+  if (x.budget.may_pause() && attempt.at < phase::registering && halve_group(x.id))
+    return run_again;
   scoped_pointer running{running_, state};
-  if (state.attempt.at == phase::starting)
+  if (attempt.at == phase::starting) {
+    if (!gather(state, x))
+      return run_again;
     start(state, x);
-  if (state.attempt.at == phase::fetching && is_ready(x.id))
-    run(state, x);
-  if (state.attempt.at == phase::fetching)
-    state.attempt.records->send();
-  return state.attempt.at == phase::voting && is_ready(x.id) ? decide(state, x) : std::nullopt;
+  }
+  if (attempt.at == phase::fetching && attempt.is_ready() && !run(state, x))
+    return run_again;
+  if (attempt.at == phase::fetching)
+    attempt.records->send();
+  if (!attempt.is_ready())
+    return wait_reason::attempt;
+  if (auto done = attempt.at == phase::voting ? decide(state, x) : std::nullopt)
+    return std::move(*done);
+  return run_again;
 }
 
 /// A member that has just joined or started is soon seen, so a request first waits for it.
@@ -58,15 +85,19 @@ std::optional<execution::outcome> home_attempts::refusal_during_upgrade(const tu
   return execution::outcome{reply::error(strays ? non_local_key_error : cross_slot_error)};
 }
 
+uint64_t home_attempts::next_seed(request_id id) {
+  auto mixed = next_split_mix(id.client) + id.number;
+  return keys_.replica.next_options().seed ^ next_split_mix(mixed);
+}
+
 home_attempts::request_state& home_attempts::state_of(const turn& x) {
   auto [found, is_new] = requests_.try_emplace(x.id);
   auto& state = found->second;
   if (is_new) {
-    auto mixed = x.id.client;
-    mixed = next_split_mix(mixed) + x.id.number;
+    auto copy = copies_.find(x.id);
     state.id = x.id;
-    state.seed = keys_.replica.next_options().seed ^ next_split_mix(mixed);
-    state.attempt.id = driver_.begin({x.wall.ms, x.id});
+    state.seed = next_seed(x.id);
+    state.attempt.id = driver_.begin({copy != copies_.end() ? copy->second->arrived_ms : x.wall.ms, x.id});
     by_attempt_[state.attempt.id] = x.id;
   }
   return state;
@@ -81,29 +112,49 @@ void home_attempts::restart(request_state& state) {
   by_attempt_[state.attempt.id] = state.id;
 }
 
-void home_attempts::give_up(request_id id) {
+void home_attempts::end_attempt(request_id id) {
   if (auto state = requests_.extract(id)) {
     by_attempt_.erase(state.mapped().attempt.id);
     driver_.end(state.mapped().attempt.id);
   }
 }
 
+void home_attempts::give_up(request_id id) {
+  if (groups_.is_in_running_group(id) && requests_.count(id) == 0 && planted(bug::given_up_member_commits))
+    return;
+  end_attempt(groups_.is_in_running_group(id) ? groups_.leader_of(id).value_or(id) : id);
+  groups_.remove(id);
+  copies_.erase(id);
+}
+
 bool home_attempts::give_up_if(const std::function<bool(request_id)>& has_ended) {
-  auto before = requests_.size();
-  for (auto next = requests_.begin(); next != requests_.end();)
-    if (const auto& state = (next++)->second; &state != running_ && has_ended(state.id))
-      give_up(state.id);
-  return requests_.size() < before;
+  std::vector<request_id> ended;
+  auto collect = [&](const auto& all) {
+    for (const auto& x : all)
+      if (!(running_ != nullptr && running_->id == x.first) && has_ended(x.first))
+        ended.push_back(x.first);
+  };
+  collect(requests_);
+  collect(copies_);
+  for (auto id : ended)
+    give_up(id);
+  return !ended.empty();
 }
 
 /// An older blocked client needs about as long to claim its offer as a few attempts take. If a request made way without
 /// a bound, a crowd of woken clients would mostly repeat attempts.
 void home_attempts::start(request_state& state, const turn& x) {
   constexpr unsigned courtesies_max = 4;
-  auto plan = request_plan::of(x.what, x.budget);
+  request_plan plan;
+  plan.add(x.what, x.budget);
+  for (const auto& follower : state.followers)
+    plan.add(follower->what, x.budget);
   record_query blank{x.wall.confirmed ? x.wall.ms : 0, plan.omits_strings};
   if (x.waiter)
-    blank.waiter = remote_waiter{state.courtesies < courtesies_max ? x.waiter->ticket : wait_ticket{0}};
+    blank.waiters.push_back({state.courtesies < courtesies_max ? x.waiter->ticket : wait_ticket{0}});
+  for (const auto& follower : state.followers)
+    if (const auto& waiter = follower->waiter; is_woken(waiter) && state.courtesies < courtesies_max)
+      blank.waiters.push_back({waiter.value().ticket});
   auto records = std::make_shared<fetched_records>(driver_, home(), state.attempt.id,
                                                    plan.only_reads && !state.has_written, std::move(blank));
   auto prefetch = [&](const std::string& key, bool writes) {
@@ -129,26 +180,35 @@ void home_attempts::start(request_state& state, const turn& x) {
   state.attempt.at = phase::fetching;
 }
 
-void home_attempts::run(request_state& state, const turn& x) {
+bool home_attempts::run(request_state& state, const turn& x) {
   constexpr std::chrono::milliseconds long_run{20};
   auto records = state.attempt.records;
+  if (records->first_hindered() <= state.followers.size()) {
+    limit_group(x.id, records->first_hindered());
+    return false;
+  }
   auto wait = [&] { return suspend(*records, x.budget); };
-  auto was_blocked = x.waiter && x.waiter->ticket.order != wait_ticket::newcomer;
+  attempt_execution::attempt_parts parts{*records, state.pace, wait, {{x.what, state.seed}}, state.collects_uses};
+  for (const auto& follower : state.followers)
+    parts.members.push_back({follower->what, follower->seed});
   auto draft =
-      attempt_execution{keys_, x.wall, x.budget, {*records, state.pace, wait, state.seed, state.collects_uses}}.draft(
-          x.what, x.full, x.is_over_budget, was_blocked);
+      attempt_execution{keys_, x.wall, x.budget, std::move(parts)}.draft(x.full, x.is_over_budget, is_woken(x.waiter));
   if (x.budget.duration() > long_run)
     state.pace.on_long_run();
   if (!draft || records != state.attempt.records)
-    return;
-  if (draft->done.changed && records->is_shared()) {
+    return true;
+  if (auto members = draft->members_max) {
+    limit_group(x.id, *members);
+    return false;
+  }
+  if (draft->done.front().changed && records->is_shared()) {
     state.has_written = true;
-    return restart(state);
+    restart(state);
+    return true;
   }
   x.budget.close();
-  if (!records->upgrade(draft->changes))
-    return restart(state);
-  take_draft(state, std::move(*draft), x);
+  records->upgrade(draft->changes) ? take_draft(state, std::move(*draft), x) : restart(state);
+  return true;
 }
 
 /// The other requests of home wait behind a suspended run, and one of them may hold the lock that it needs. So the run
@@ -171,55 +231,49 @@ bool home_attempts::suspend(fetched_records& records, request_budget& budget) {
 
 void home_attempts::take_draft(request_state& state, attempt_draft draft, const turn& x) {
   auto& attempt = state.attempt;
-  if (planted(bug::waiter_registers_late) && x.waiter && draft.done.blocked && !draft.done.changed) {
+  if (planted(bug::waiter_registers_late) && x.waiter && draft.done.front().blocked && !draft.done.front().changed) {
     restart(state);
     attempt.records = std::make_shared<fetched_records>(driver_, home(), attempt.id, true, record_query{});
   }
+  draft.done.front().hot_key = narrow_line(state, draft);
   attempt.done = std::move(draft.done);
-  attempt.report = std::move(draft.report);
+  attempt.refusal = attempt.done.front().refusal;
+  attempt.reports = std::move(draft.reports);
   for (auto& [at, part] : draft.changes)
     attempt.changes[at] = encode(std::move(part));
   attempt.error = refusal_of_changes(attempt.changes[home().partition], x.full, false);
-  if (!attempt.error.empty() || !attempt.done.refusal.empty()) {
+  if (attempt.has_failed()) {
     attempt.at = phase::voting;
     return;
   }
   attempt.at = phase::registering;
   for (const auto& [at, command] : draft.uses)
     attempt.records->reply_to(at, command);
-  if (x.waiter && attempt.done.blocked)
-    register_waiter(attempt, *x.waiter);
+  if (x.waiter)
+    register_waiters(state, *x.waiter);
   attempt.records->send();
   if (attempt.records->is_complete())
     call_for_votes(attempt);
 }
 
-void home_attempts::register_waiter(attempt_state& attempt, remote_waiter waiter) {
-  auto& wait = attempt.done.blocked.value();
-  if (waiter.ticket.order == wait_ticket::newcomer)
-    waiter.ticket.order = std::max(attempt.records->next_order(), keys_.waits.next_order());
-  if (!wait.retry_args.empty())
-    waiter.command = std::move(wait.retry_args);
-  attempt.registration = {waiter.ticket.order, wait.timeout_ms, {}, waiter.command};
-  std::map<partition_id, std::vector<std::string>> keys{{home().partition, {}}};
-  for (const auto& key : wait.keys)
-    keys[home().partition_of(key)].push_back(key);
-  for (auto& [at, own] : keys) {
-    waiter.wait = commands::blocked_on{std::move(own), 0, wait.interest, wait.ends_on_removal};
-    attempt.records->enter(at, waiter);
-  }
+void home_attempts::register_waiters(request_state& state, const remote_waiter& leader) {
+  auto& attempt = state.attempt;
+  auto order = attempt.records->next_order();
+  for (size_t i = 0; i < attempt.done.size(); ++i)
+    if (const auto& wait = attempt.done[i].blocked) {
+      auto waiter = i == 0 ? leader : state.followers[i - 1]->waiter.value();
+      if (waiter.ticket.order == wait_ticket::newcomer)
+        waiter.ticket.order = order = std::max(order + 1, keys_.waits.next_order());
+      attempt.blocked.try_emplace(i, std::move(waiter), *wait, *attempt.records);
+    }
 }
 
 void home_attempts::call_for_votes(attempt_state& attempt) {
   attempt.at = phase::voting;
-  for (const auto& [at, generation] : attempt.records->participants()) {
-    if (at == home().partition) {
-      attempt.registration.generation = generation;
+  for (const auto& [at, generations] : attempt.records->participants()) {
+    if (at == home().partition)
       continue;
-    }
-    if (!generation.empty())
-      attempt.registration.elsewhere.emplace_back(at, generation);
-    if (attempt.done.changed)
+    if (attempt.done.front().changed)
       driver_.prepare(attempt.id, at, std::move(attempt.changes[at]));
     else if (!planted(bug::grants_not_confirmed))
       driver_.confirm(attempt.id, at);
@@ -241,8 +295,10 @@ void home_attempts::on_answer(const transaction_message& m) {
   } else if (m.what == transaction_message::kind::refused) {
     attempt.error = m.data.get();
   } else if (m.what == transaction_message::kind::unavailable) {
-    attempt.done = {{}, false, m.data.get()};
+    attempt.refusal = m.data.get();
   } else if (m.what != transaction_message::kind::granted) {
+    if (m.what == transaction_message::kind::yield)
+      state.yielded = hashes_of_yield(m.locks);
     restart(state);
   } else if (!attempt.records->on_granted(m.participant, m.data.get())) {
     ++state.courtesies;
@@ -250,49 +306,70 @@ void home_attempts::on_answer(const transaction_message& m) {
   } else if (attempt.at == phase::registering && attempt.records->is_complete()) {
     call_for_votes(attempt);
   }
-  if (&state != running_ && is_ready(state.id))
+  if (&state != running_ && attempt.is_ready())
     released_.push_back(state.id);
+  if (m.busy && m.busy != home().partition)
+    disband(state);
 }
 
 std::optional<execution::outcome> home_attempts::decide(request_state& state, const turn& x) {
   auto& attempt = state.attempt;
   auto id = attempt.id;
   constexpr uint64_t units_per_byte = 30; // So large changes are applied in slices.
-  x.budget.charge(units_per_byte * attempt.changes[home().partition].size());
+  if (state.followers.empty())
+    x.budget.charge(units_per_byte * attempt.changes[home().partition].size());
   if (attempt.id != id)
     return std::nullopt;
   x.budget.close();
-  auto done = std::move(attempt.done);
+  auto changes = attempt.done.front().changed;
+  if (changes && !attempt.has_failed())
+    attempt.refusal = lack_of_copies(keys_.replica.place);
+  if (attempt.has_failed() && halve_group(x.id)) // One member may be the cause.
+    return std::nullopt;
+  execution::outcome done;
   if (!attempt.error.empty()) {
-    done = {x.what.together ? reply{} : reply::error(attempt.error)};
-  } else if (auto lack = done.changed ? lack_of_copies(keys_.replica.place) : ""; !lack.empty()) {
-    done = {{}, false, std::move(lack)};
-  } else if (done.changed && !driver_.commit(id)) {
+    done.told = x.what.together ? reply{} : reply::error(attempt.error);
+  } else if (!attempt.refusal.empty()) {
+    done.refusal = std::move(attempt.refusal);
+  } else if (changes && !driver_.commit(id)) {
     restart(state);
     return std::nullopt;
-  } else if (done.refusal.empty()) {
-    if (attempt.report)
-      keys_.reports.on_attempt(std::move(*attempt.report), done.changed);
-    apply_changes(keys_, attempt.changes[home().partition], x.wall);
-    if (x.waiter && done.blocked)
-      done.told = attempt.registration.to_reply();
+  } else {
+    apply(state, x.wall);
+    done = std::move(attempt.done.front());
   }
   attempt.records->free_keys();
+  groups_.finish(x.id, done.changed ? std::optional{keys_.open.newest()} : std::nullopt);
   give_up(x.id);
   return done;
 }
 
-bool home_attempts::is_ready(request_id id) const {
-  auto found = requests_.find(id);
-  if (found == requests_.end())
-    return true;
-  const auto& x = found->second.attempt;
-  return x.at == phase::starting || (x.at == phase::fetching && x.records->is_complete()) ||
-         (x.at == phase::voting && (x.votes_missing == 0 || !x.error.empty() || !x.done.refusal.empty()));
+void home_attempts::apply(request_state& state, wall_time wall) {
+  auto& attempt = state.attempt;
+  assert(attempt.done.size() == state.followers.size() + 1);
+  for (auto& report : attempt.reports)
+    keys_.reports.on_attempt(std::move(report), attempt.done.front().changed);
+  apply_changes(keys_, attempt.changes[home().partition], wall);
+  for (const auto& [i, member] : attempt.blocked)
+    attempt.done[i].told = member.to_reply(*attempt.records);
+  for (size_t i = 1; i < attempt.done.size(); ++i) {
+    const auto& follower = *state.followers[i - 1];
+    assert(groups_.leader_of(follower.id) == state.id); // It has not been given up.
+    attempt.done[i].hot_key = attempt.done.front().hot_key;
+    auto ticket = follower.waiter ? std::optional{follower.waiter->ticket} : std::nullopt;
+    served_.push_back({follower.id, follower.from, ticket, std::move(attempt.done[i])});
+    copies_.erase(follower.id);
+  }
+  keys_.replica.tally.grouped += state.followers.size();
+}
+
+bool home_attempts::attempt_state::is_ready() const {
+  return at == phase::starting || (at == phase::fetching && records->is_complete()) ||
+         (at == phase::voting && (votes_missing == 0 || has_failed()));
 }
 
 std::optional<attempt_id> home_attempts::attempt_of(request_id id) const {
-  auto found = requests_.find(id);
+  auto found = requests_.find(groups_.leader_of(id).value_or(id));
   return found != requests_.end() ? std::optional{found->second.attempt.id} : std::nullopt;
 }
 

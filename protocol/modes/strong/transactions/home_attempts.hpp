@@ -7,15 +7,22 @@
 //      └─────────────┴──── it has to yield, or has lost its locks ────┘
 //
 // The scheduler keeps the request, and calls advance() again when it is released. Answers only move the state.
+// The leader of a group (attempt_groups.hpp) also runs copies of its followers.
 //
 // Invariants:
-//   * A request takes effect only within advance(). So one that the scheduler gives up has had no effect.
+//   * A request takes effect only within advance(), its own or its leader's. If the scheduler gives up a member, the
+//     attempt aborts, so that request has had no effect.
+//   * A group commits all its members in their order, or none. It is never paused before its decision.
 //   * No reply that depends on a fetched record leaves before every participant has voted.
 //   * A client that blocks is registered at all partitions of its keys while they are locked, so it misses no element.
 #pragma once
 
 #include "base/lease_clock.hpp"
 #include "protocol/modes/strong/transactions/attempt_execution.hpp"
+#include "protocol/modes/strong/transactions/attempt_groups.hpp"
+#include "protocol/modes/strong/transactions/blocked_member.hpp"
+
+#include <variant>
 
 namespace crema::protocol::strong {
 
@@ -24,6 +31,7 @@ public:
   /// The arguments of one call of advance().
   struct turn {
     request_id id;
+    asker from;
     const request& what;
     wall_time wall;
     lease_instant now;
@@ -32,13 +40,23 @@ public:
     bool is_over_budget = false;
     std::optional<remote_waiter> waiter{};
   };
+  struct served_follower {
+    request_id id;
+    asker from;
+    std::optional<wait_ticket> ticket;
+    execution::outcome done;
+  };
 
   home_attempts(primary_keys& keys, commit_driver& driver) : keys_(keys), driver_(driver) {}
 
-  bool has(request_id id) const { return requests_.count(id) > 0; }
+  bool has(request_id id) const { return requests_.count(id) > 0 || copies_.count(id) > 0; }
   /// Begins the request, or goes on with it. What the budget throws passes through, and the turn can be repeated.
-  /// @returns nothing if the request has to wait. If a `waiter` blocks, the reply is its wait_registration.
-  std::optional<execution::outcome> advance(const turn& x);
+  /// If a `waiter` blocks, the reply is its wait_registration.
+  std::variant<execution::outcome, wait_reason> advance(const turn& x);
+  /// The followers that have taken effect with the last advance(). Their replies belong in the same log entry.
+  std::vector<served_follower> take_served() { return std::exchange(served_, {}); }
+  /// Begins again with half of the request's group. @returns false if the request has no followers.
+  bool halve_group(request_id leader);
   /// Does nothing for an unknown request. @pre it is not running.
   void give_up(request_id id);
   /// The same for the requests that have ended in another way, as when a later copy needed no attempt.
@@ -46,11 +64,16 @@ public:
   bool give_up_if(const std::function<bool(request_id)>& has_ended);
   void on_answer(const transaction_message& m);
   void on_tick() { ++suspended_ticks_; }
+  /// Disbands the lines that wait for a silent partition, which most of their requests may not need.
+  void disband_stalled(lease_instant now);
+  void on_committed(position committed, lease_instant now) { groups_.on_committed(committed, now); }
+  const attempt_groups& groups() const { return groups_; }
+  /// Adds the requests that groups() has released to those of take_released().
+  void release_leaders();
 
-  /// True if advance() has something to do.
-  bool is_ready(request_id id) const;
   /// The requests that may have become ready.
   std::vector<request_id> take_released() { return std::exchange(released_, {}); }
+  /// The attempt that the request runs in, or waits behind.
   std::optional<attempt_id> attempt_of(request_id id) const;
   /// True within advance(). It reads only locked keys, so others may change the partition while it is paused.
   bool is_running() const { return running_ != nullptr; }
@@ -63,12 +86,25 @@ private:
     attempt_id id{};
     phase at = phase::starting;
     std::shared_ptr<fetched_records> records{}; // A paused run keeps them when the attempt ends.
-    execution::outcome done{};
+    std::vector<execution::outcome> done{}; // As in attempt_draft.
     std::map<partition_id, std::string> changes{};
-    std::optional<key_change> report{};
-    wait_registration registration{};
+    std::vector<key_change> reports{};
+    std::map<size_t, blocked_member> blocked{};
     size_t votes_missing = 0;
-    std::string error{}; // A participant has refused the changes.
+    std::string error{};   // A participant has refused the changes.
+    std::string refusal{}; // The request may succeed later.
+
+    bool has_failed() const { return !error.empty() || !refusal.empty(); }
+    /// True if advance() has something to do.
+    bool is_ready() const;
+  };
+  /// A request that may run in a group.
+  struct request_copy {
+    request_id id;
+    asker from;
+    request what;
+    std::optional<remote_waiter> waiter;
+    uint64_t arrived_ms, seed;
   };
   struct request_state {
     request_id id{};
@@ -79,23 +115,38 @@ private:
     bool has_written = false;                   // Although its commands are flagged as reads.
     bool collects_uses = false;
     unsigned courtesies = 0; // How often it has made way for an older blocked client.
+    std::vector<std::shared_ptr<const request_copy>> followers{};
+    attempt_groups::key_hashes yielded{}; // The keys of its last yield.
   };
 
   std::optional<execution::outcome> refusal_during_upgrade(const turn& x);
+  uint64_t next_seed(request_id id);
+  void join_line(const turn& x);
   request_state& state_of(const turn& x);
+  void end_attempt(request_id id);
+  // These two may destroy the state.
+  void limit_group(request_id leader, size_t members);
+  void disband(const request_state& state);
   void restart(request_state& state);
+  /// These two return false if the state has been destroyed.
+  bool gather(request_state& state, const turn& x);
+  bool run(request_state& state, const turn& x);
   void start(request_state& state, const turn& x);
-  void run(request_state& state, const turn& x);
   bool suspend(fetched_records& records, request_budget& budget);
   void take_draft(request_state& state, attempt_draft draft, const turn& x);
-  void register_waiter(attempt_state& attempt, remote_waiter waiter);
+  uint64_t narrow_line(const request_state& state, const attempt_draft& draft);
+  void register_waiters(request_state& state, const remote_waiter& leader);
   void call_for_votes(attempt_state& attempt);
   std::optional<execution::outcome> decide(request_state& state, const turn& x);
+  void apply(request_state& state, wall_time wall);
   const partition_settings& home() const { return keys_.replica.settings; }
 
   primary_keys& keys_;
   commit_driver& driver_;
-  std::map<request_id, request_state> requests_;
+  std::map<request_id, request_state> requests_; // The requests that have an attempt of their own.
+  std::map<request_id, std::shared_ptr<request_copy>> copies_;
+  attempt_groups groups_;
+  std::vector<served_follower> served_;
   std::map<attempt_id, request_id> by_attempt_;
   std::vector<request_id> released_;
   const request_state* running_ = nullptr;

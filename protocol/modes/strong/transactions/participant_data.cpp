@@ -50,16 +50,26 @@ void run_queried_commands(execution& run, const record_query& query, uint64_t un
   uses.record();
 }
 
-void serve_remote_waiter(primary_keys& all, const record_query& query, remote_waiter& x, lease_instant now,
-                         record_answer& told) {
-  if (x.wait) {
-    told.generation = all.waits.enter(x.ticket, x.command, std::move(*x.wait), x.node, now).generation;
-    return;
+/// The members of a group do not make way for each other.
+void serve_remote_waiters(primary_keys& all, record_query& query, lease_instant now, record_answer& told) {
+  std::set<wait_ticket> ahead;
+  auto has_older_offer = [&](const wait_ticket& ticket) {
+    for (size_t i = 0; i < query.keys.size(); ++i)
+      if (i >= told.keys.size() || told.keys[i]) // An absent key has nothing that an older client could lose.
+        if (auto older = all.waits.older_offer(ticket, query.keys[i]); older && ahead.count(*older) == 0)
+          return true;
+    return false;
+  };
+  for (auto& x : query.waiters) {
+    if (!x.wait && has_older_offer(x.ticket))
+      break;
+    ahead.insert(x.ticket);
+    auto& generation = told.generations.emplace_back();
+    if (x.wait)
+      generation = all.waits.enter(x.ticket, x.command, std::move(*x.wait), x.node, now).generation;
   }
+  told.has_older_offer = told.generations.empty();
   told.next_order = all.waits.next_order();
-  for (size_t i = 0; i < query.keys.size(); ++i)
-    if (i >= told.keys.size() || told.keys[i]) // An absent key has nothing that an older client could lose.
-      told.has_older_offer = told.has_older_offer || all.waits.older_offer(x.ticket, query.keys[i]);
 }
 
 /// The keys that the store or the open entry has, whether they have expired or not.
@@ -97,8 +107,8 @@ std::string answer_query(primary_keys& all, std::string_view query, wall_time wa
     execution run{all, wall, budget, execution::role::query};
     run_queried_commands(run, *asked, units, told);
   }
-  if (asked->waiter)
-    serve_remote_waiter(all, *asked, *asked->waiter, now, told);
+  if (!asked->waiters.empty())
+    serve_remote_waiters(all, *asked, now, told);
   if (!told.keys.empty() && !all.replica.records_uses())
     all.replica.uses.unrecorded_until_ms = wall.ms;
   return encode(told);

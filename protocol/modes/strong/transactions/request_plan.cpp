@@ -44,29 +44,55 @@ bool names_other_partitions(const request& x, const partition_settings& home) {
   return found;
 }
 
-request_plan request_plan::of(const request& x, work_meter& meter) {
-  request_plan plan;
-  plan.uses_all_keys = !x.no_touch;
+/// A blocking command counts only the keys that it waits for, so that no member takes what another one has moved.
+group_keys group_keys::of(const request& x) {
+  using namespace commands;
+  constexpr size_t bytes_per_key = 512;
+  if (!x.watched.empty())
+    return {};
+  group_keys found;
   for (const auto& args : x.commands) {
+    for (auto word = args.begin(); word != args.end() && found.bytes <= bytes_max; ++word)
+      found.bytes += sizeof(std::string) + word->size();
+    const auto* command = data_commands().find_for(args);
+    auto script = command == nullptr ? script_call_of(args.front()) : std::nullopt;
+    if (found.bytes > bytes_max || !(command != nullptr ? command->accepts(args.size()) : script.has_value()))
+      return {};
     for_each_declared_key(args, [&](const std::string& key, bool writes) {
+      found.bytes += bytes_per_key;
+      if (writes || (script && !script->read_only))
+        found.keys.push_back(&key);
+    });
+    if (command != nullptr && command->has(flag::blocking) && command->has(flag::write))
+      command->for_each_key(args, [&](size_t i, unsigned use) {
+        if ((use & key_use::inserts) == 0)
+          found.keys.push_back(&args[i]);
+      });
+  }
+  return found;
+}
+
+void request_plan::add(const request& x, work_meter& meter) {
+  uses_all_keys = uses_all_keys && !x.no_touch;
+  for (const auto& args : x.commands) {
+    for_each_declared_key(args, [&](const std::string& key, bool is_written) {
       meter.charge(commands::stored_read_units + key.size());
-      plan.keys.push_back(key);
-      plan.writes.push_back(writes);
+      keys.push_back(key);
+      writes.push_back(is_written);
     });
     const auto* command = commands::data_commands().find_for(args);
     auto script = command == nullptr ? script_call_of(args.front()) : std::nullopt;
     if (command != nullptr ? command->may_write() : script && !script->read_only)
-      plan.only_reads = false;
+      only_reads = false;
     if (command == nullptr || !ignores_string_values(*command))
-      plan.omits_strings = false;
+      omits_strings = false;
     if (script || (command != nullptr && command->has(commands::flag::no_touch)))
-      plan.uses_all_keys = false;
+      uses_all_keys = false;
   }
   for (const auto& one : x.watched) {
     meter.charge(commands::stored_read_units + one.key.size());
-    plan.watched.push_back(one.key);
+    watched.push_back(one.key);
   }
-  return plan;
 }
 
 } // namespace crema::protocol::strong

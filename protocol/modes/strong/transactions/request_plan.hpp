@@ -8,8 +8,18 @@ namespace crema::protocol::strong {
 /// True if the request declares or watches a key of another partition.
 bool names_other_partitions(const request& x, const partition_settings& home);
 
+/// The declared keys through which a request can meet others in a group (attempt_groups.hpp).
+struct group_keys {
+  static constexpr size_t bytes_max = size_t{1} << 20;
+  /// Finds no keys if the request has to run alone: it is large, watches keys, or has an internal command.
+  static group_keys of(const request& x);
+
+  std::vector<const std::string*> keys{}; ///< The request may write these. They point into it.
+  size_t bytes = 0;                       ///< The size of the request, and an allowance for each of its locks.
+};
+
 struct request_plan {
-  static request_plan of(const request& x, work_meter& meter);
+  void add(const request& x, work_meter& meter);
 
   std::vector<std::string> keys{}, watched{};
   std::vector<bool> writes{}; ///< For each of `keys`. False for scripts and blocking commands, which may only read.

@@ -119,6 +119,8 @@ private:
     auto next = waiting_.take_first({0, at});
     if (auto reason = leader.try_run(next.command, own.now_ms, own.now, budget))
       waiting_.add(std::move(next), *reason);
+    for (const auto& [id, from] : leader.take_served())
+      waiting_.drop_served(id, from);
     work += budget.spent();
     return true;
   }

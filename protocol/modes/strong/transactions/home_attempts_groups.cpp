@@ -1,0 +1,83 @@
+// The part of home_attempts that keeps its attempts in step with the lines of attempt_groups.
+#include "protocol/modes/strong/transactions/home_attempts.hpp"
+
+#include "protocol/modes/strong/transactions/request_plan.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol::strong {
+
+/// A resent request keeps its place, and its newest sender gets the answer.
+void home_attempts::join_line(const turn& x) {
+  if (auto known = copies_.find(x.id); known != copies_.end())
+    known->second->from = x.from;
+  auto declared = has(x.id) ? group_keys{} : group_keys::of(x.what);
+  if (declared.keys.empty())
+    return;
+  attempt_groups::candidate one{x.id, {}, declared.bytes, x.waiter ? std::optional{x.waiter->ticket} : std::nullopt};
+  for (const auto* key : declared.keys)
+    one.keys.push_back(hash_of_key(*key));
+  std::sort(one.keys.begin(), one.keys.end());
+  one.keys.erase(std::unique(one.keys.begin(), one.keys.end()), one.keys.end());
+  groups_.add(std::move(one));
+  copies_[x.id] = std::make_shared<request_copy>(request_copy{x.id, x.from, x.what, x.waiter, x.wall.ms, next_seed(x.id)});
+}
+
+/// In slices, the limits of scripts and SCRIPT KILL would hit the leader in place of the member that is running.
+bool home_attempts::gather(request_state& state, const turn& x) {
+  auto is_alone = x.budget.may_pause() || (x.waiter && !keys_.replica.members_know_lock_modes());
+  auto followers = groups_.gather(x.id, is_alone, x.now);
+  if (!followers) {
+    end_attempt(x.id);
+    return false;
+  }
+  state.followers.clear();
+  for (auto id : *followers)
+    state.followers.push_back(copies_.at(id));
+  return true;
+}
+
+/// @returns the hot key.
+uint64_t home_attempts::narrow_line(const request_state& state, const attempt_draft& draft) {
+  constexpr size_t keys_max = 10'000; // A group changes fewer keys, and a lone script may change millions.
+  if (copies_.count(state.id) == 0)
+    return 0;
+  attempt_groups::key_hashes changed;
+  for (const auto& [at, part] : draft.changes)
+    for (auto change = part.keys.begin(); change != part.keys.end() && changed.size() < keys_max; ++change)
+      changed.push_back(hash_of_key(change->first));
+  std::sort(changed.begin(), changed.end());
+  return groups_.narrow(state.id, changed, state.yielded);
+}
+
+bool home_attempts::halve_group(request_id leader) {
+  auto found = requests_.find(leader);
+  if (found == requests_.end() || found->second.followers.empty())
+    return false;
+  limit_group(leader, (found->second.followers.size() + 1) / 2);
+  return true;
+}
+
+void home_attempts::limit_group(request_id leader, size_t members) {
+  end_attempt(leader);
+  groups_.limit(leader, members);
+}
+
+void home_attempts::disband(const request_state& state) {
+  groups_.disband(state.id);
+  if (!state.followers.empty())
+    end_attempt(state.id);
+}
+
+void home_attempts::disband_stalled(lease_instant now) {
+  for (auto next = requests_.begin(); next != requests_.end();)
+    if (const auto& state = (next++)->second; driver_.silent_for(state.attempt.id, now))
+      disband(state);
+}
+
+void home_attempts::release_leaders() {
+  auto leaders = groups_.take_released();
+  released_.insert(released_.end(), leaders.begin(), leaders.end());
+}
+
+} // namespace crema::protocol::strong
