@@ -62,7 +62,7 @@ constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_in_order = 0x10; // apply, since version 31
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 constexpr uint8_t flag_lead = 0x20;     // written, since version 31
-constexpr uint8_t flag_hot_key = 0x20; // ran, since version 31
+constexpr uint8_t flag_hot_key = 0x20;  // ran, since version 31
 constexpr uint8_t flag_source = 0x10;   // given, object, outline, digest, since version 31
 
 constexpr bool reads(replica_op::kind what) {
@@ -82,7 +82,8 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
   using kind = replica_answer::kind;
   uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
   uint8_t of_refusals = version >= first_with_awaited_replies ? flag_not_run : 0;
-  uint8_t of_replies = (version >= first_with_transactions ? flag_crossed : 0) | (version >= first_with_lock_modes ? flag_hot_key : 0);
+  uint8_t of_replies =
+      (version >= first_with_transactions ? flag_crossed : 0) | (version >= first_with_lock_modes ? flag_hot_key : 0);
   return what == kind::given                             ? flag_durable | of_writes
          : what == kind::written                         ? of_writes
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
@@ -198,7 +199,8 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
                has_crossed, data, clock_lead, sole_source, hot_key] = x;
   auto of_session =
       ((sole_source ? flag_source : 0) | (clock_lead != 0 ? flag_lead : 0)) & session_flags_of(what, version);
-  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 && what != kind::ran ? flag_clock : 0) | (hot_key != 0 ? flag_hot_key : 0) |
+  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) |
+               (clock != 0 && what != kind::ran ? flag_clock : 0) | (hot_key != 0 ? flag_hot_key : 0) |
                (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session));
   out.varint(request);

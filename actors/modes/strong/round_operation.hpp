@@ -15,8 +15,8 @@ namespace crema {
 
 class round_operation final : public strong_operation {
 public:
-  round_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits, protocol::strong::hot_keys& hints,
-                  strong_requests::round_counts& counts)
+  round_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits,
+                  protocol::strong::hot_keys& hints, strong_requests::round_counts& counts)
       : strong_operation(context, std::move(t), client, permits, hints), counts_(counts) {}
 
   void start() override;

@@ -24,7 +24,8 @@ namespace crema {
 class strong_operation : public operation {
 public:
   /// @param client names this coordinator, of this process.
-  strong_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits, protocol::strong::hot_keys& hints)
+  strong_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits,
+                   protocol::strong::hot_keys& hints)
       : operation(context, std::move(t)), permits_(permits), hints_(hints), client_(client), number_(id),
         deadline_(began + primary_timeout(context.env->config)) {}
   ~strong_operation() override;

@@ -57,10 +57,22 @@ void transaction_clients::act() {
     return send(node, {draw().read(any_letter())});
   if (dice < 9)
     return watch_and_write();
+  if (dice < 11)
+    return crowd();
   chase_next();
   if (dice < 19)
     return write_and_look();
   dice < 30 ? send(node, draw().wide_read()) : dice == 30 ? cut() : list_cut();
+}
+
+/// Small writes meet on one key, so that they share attempts. Those that name it last depend on hints.
+void transaction_clients::crowd() {
+  for (auto count = random_.between(3, 6), hot = random_.below(checked_letters.size()); count > 0; --count) {
+    std::vector<commands::arguments> all{draw().append(checked_letters[hot])};
+    auto other = checked_letters[(hot + random_.between(1, checked_letters.size() - 1)) % checked_letters.size()];
+    all.insert(random_.one_in(3) ? all.begin() : all.end(), draw().append(other));
+    send(any_running_node(w_, random_), std::move(all));
+  }
 }
 
 /// While the next request is held up, quick ones go from key to key. A missing lock lets one of them come after the

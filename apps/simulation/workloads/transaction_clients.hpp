@@ -25,6 +25,7 @@ private:
   using done_fn = std::function<void(size_t number, const outcome&)>;
 
   void act();
+  void crowd();
   void write_and_look();
   void watch_and_write();
   void list(const std::string& created);

@@ -76,7 +76,7 @@ struct partition_tally {
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
   uint64_t transactions = 0;      ///< Requests that began an attempt across partitions.
   uint64_t restarts = 0;          ///< Further attempts of those requests.
-  uint64_t grouped = 0; ///< Requests that ran in the attempt of another one.
+  uint64_t grouped = 0;           ///< Requests that ran in the attempt of another one.
   uint64_t lock_waits = 0;        ///< How often a request or an attempt had to wait for a lock.
   by_format<bool> wants_format{}; ///< A request waits until the cluster has agreed on the format.
   std::string damage{};           ///< The last finding of a check against the counts, for the operator.

@@ -51,7 +51,8 @@ auto fields(const replica_op& x) {
                   x.data, x.context, x.ttl_ms, x.dot_replica, x.dot_counter, x.time, x.expires_at, x.by_clock);
 }
 auto fields(const replica_answer& x) {
-  return std::tie(x.request, x.what, x.status, x.durable, x.dot_replica, x.dot_counter, x.time, x.digest, x.clock, x.data, x.hot_key);
+  return std::tie(x.request, x.what, x.status, x.durable, x.dot_replica, x.dot_counter, x.time, x.digest, x.clock,
+                  x.data, x.hot_key);
 }
 
 /// One of each kind, with all that its kind names.

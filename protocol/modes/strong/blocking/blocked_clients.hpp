@@ -11,7 +11,7 @@
 //   * A client never ends with a timeout while one of its attempts is open, because that attempt may have popped.
 //   * No attempt is begun for a client that has left. What an open attempt pops for such a client is pushed back.
 //   * A client that waits for keys of several partitions is polled for at each of them. All its attempts go to the
-//     partition of its first key, and its end cancels the other registrations.
+//     same partition, and its end cancels the other registrations.
 //   * A node stops only when its pollers are settled.
 #pragma once
 

@@ -76,7 +76,8 @@ public:
   void step_transactions(wall_time wall, lease_instant now, request_budget& budget);
   /// True while a message is to be sent, now or after a commit.
   bool has_transactions() const {
-    return has_transaction_work() || !for_others_.empty() || participant_.is_busy() || driver_.awaits_commit() || home_.groups().has_pauses();
+    return has_transaction_work() || !for_others_.empty() || participant_.is_busy() || driver_.awaits_commit() ||
+           home_.groups().has_pauses();
   }
   /// The messages for the primaries of other partitions.
   transaction_outbox take_transactions(lease_instant now);

@@ -3,7 +3,6 @@
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
-#include "protocol/modes/strong/transactions/attempt_groups.hpp"
 #include "protocol/modes/strong/transactions/tree_placement.hpp"
 
 #include <numeric>
@@ -23,6 +22,12 @@ std::vector<partition_id> consecutive_partitions(partition_id first, size_t coun
   std::vector<partition_id> all(count);
   std::iota(all.begin(), all.end(), first);
   return all;
+}
+
+/// A group applies its changes without slices, and nothing is evicted or refused between its members.
+uint64_t group_changes_max(const partition_budget& budget) {
+  constexpr uint64_t bytes_max = uint64_t{2} << 20, share = 20;
+  return budget.bytes != 0 ? std::min(bytes_max, budget.bytes / share) : bytes_max;
 }
 
 } // namespace
@@ -151,7 +156,7 @@ void attempt_execution::require_room(const full_owners& full, uint64_t written_b
       storing.push_back(&part);
   }
   auto bytes = key_bytes + page_bytes;
-  if (bytes > attempt_groups::bytes_max) // Only a lone request can apply its changes in slices.
+  if (bytes > group_changes_max(home().budget))
     require_own_attempt();
   if (bytes <= small_write_bytes)
     return;

@@ -1,5 +1,6 @@
 // One run of a group of requests over the records that their attempt has fetched. The commands see one keyspace, as in
-// a bucket of one partition, and each request sees the changes of those before it. A run changes nothing: its result is a draft.
+// a bucket of one partition, and each request sees the changes of those before it. A run changes nothing: its result is
+// a draft.
 //
 // Invariant: a run that has missed a record has no result.
 #pragma once

@@ -19,10 +19,9 @@
 #include "protocol/modes/strong/blocking/wait_orders.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
 
-#include <boost/unordered/unordered_flat_map.hpp>
-
 #include <list>
 #include <map>
+#include <unordered_map>
 #include <utility>
 
 namespace crema::protocol::strong {
@@ -98,7 +97,7 @@ private:
   std::map<uint64_t, line> lines_;
   std::map<uint64_t, pause> pauses_;
   std::map<request_id, uint64_t> places_;
-  boost::unordered_flat_map<uint64_t, uint64_t> claims_; // The line for each sum of a key's hash and a kind.
+  std::unordered_map<uint64_t, uint64_t> claims_; // The line for each sum of a key's hash and a kind.
   std::vector<request_id> released_;
   uint64_t line_numbers_ = 0;
 };

@@ -19,7 +19,7 @@ struct record_query {
   uint64_t now_ms = 0;        ///< The time of the attempt. 0: it is not confirmed.
   bool omits_strings = false; ///< The lengths of strings are enough.
   std::vector<std::string> keys{}, pages{};
-  std::vector<arguments> commands{}; ///< These change no key. They run only when all `keys` are answered.
+  std::vector<arguments> commands{};    ///< These change no key. They run only when all `keys` are answered.
   std::vector<remote_waiter> waiters{}; ///< Oldest first. Releases before first_with_lock_modes take at most one.
 };
 

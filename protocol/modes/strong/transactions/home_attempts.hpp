@@ -86,7 +86,7 @@ private:
     attempt_id id{};
     phase at = phase::starting;
     std::shared_ptr<fetched_records> records{}; // A paused run keeps them when the attempt ends.
-    std::vector<execution::outcome> done{}; // As in attempt_draft.
+    std::vector<execution::outcome> done{};     // As in attempt_draft.
     std::map<partition_id, std::string> changes{};
     std::vector<key_change> reports{};
     std::map<size_t, blocked_member> blocked{};

@@ -20,7 +20,8 @@ void home_attempts::join_line(const turn& x) {
   std::sort(one.keys.begin(), one.keys.end());
   one.keys.erase(std::unique(one.keys.begin(), one.keys.end()), one.keys.end());
   groups_.add(std::move(one));
-  copies_[x.id] = std::make_shared<request_copy>(request_copy{x.id, x.from, x.what, x.waiter, x.wall.ms, next_seed(x.id)});
+  copies_[x.id] =
+      std::make_shared<request_copy>(request_copy{x.id, x.from, x.what, x.waiter, x.wall.ms, next_seed(x.id)});
 }
 
 /// In slices, the limits of scripts and SCRIPT KILL would hit the leader in place of the member that is running.
