@@ -77,7 +77,7 @@ struct cluster_config {
   std::optional<bool> protected_mode;
   /// False: clients see one server. The ring's setting cluster-enabled overrides it. Absent: true.
   std::optional<bool> cluster_enabled;
-  bool slots_by_owner = false; ///< "cluster_clients": "owners". Else one node is named as the master of all slots.
+  bool slots_by_owner = false; ///< "cluster_clients": "owners". The ring's setting cluster-clients overrides it.
   struct {
     std::string level = "info";      ///< trace, debug, info, warn, error, off.
     std::optional<std::string> file; ///< null: standard error.

@@ -84,6 +84,9 @@ public:
       sections["peers"]["secret_file"] = secret;
     if (auto seconds = number_in(topology_, "vacate_after_s"); seconds != 0 || sections.contains("vacate_after_s"))
       sections["vacate_after_s"] = seconds;
+    if (auto word = text_in(topology_, "cluster_clients");
+        word == "owners" || (!word.empty() && sections.contains("cluster_clients")))
+      sections["cluster_clients"] = word;
     for (const auto& [name, section] : sections.items())
       result += ",\n  " + one_line(name) + ": " + one_line(section);
     return result + "\n}\n";

@@ -325,6 +325,8 @@ std::string shape_of(const cluster_config& config, uint16_t version) {
              {"durability_interval_ms", config.durability_interval.count()}};
   if (config.vacate_after.count() != 0 && version >= first_with_sites)
     shape["vacate_after_s"] = config.vacate_after.count();
+  if (config.slots_by_owner && version >= first_with_cluster_clients)
+    shape["cluster_clients"] = "owners";
   return json_text(shape, 2);
 }
 

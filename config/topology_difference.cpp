@@ -57,6 +57,8 @@ private:
         filed != 0 && filed != seconds)
       result_.notes.push_back(
           fmt::format("vacate_after_s stays {} (`CONFIG SET vacate-after-s {}` changes it)", seconds, filed));
+    if (wanted_.slots_by_owner && text_in(now_, "cluster_clients") == "one_master")
+      result_.notes.emplace_back("cluster_clients stays one_master (`CONFIG SET cluster-clients owners` changes it)");
     return {};
   }
 

@@ -6,8 +6,10 @@
 #include "config/json_text.hpp"
 #include "protocol/health/stop_check.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/cluster_sizes.hpp"
+#include "protocol/sizes/uneven_load.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -119,7 +121,8 @@ nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
 }
 
 /// @param ring the ring from which `status` was made.
-void add_cluster_sizes(nlohmann::json& status, const protocol::ring& ring, const protocol::cluster_sizes& sizes) {
+void add_cluster_sizes(nlohmann::json& status, const node_env& env, const protocol::ring& ring,
+                       const protocol::cluster_sizes& sizes) {
   for (size_t i = 0; i < ring.buckets.size(); ++i) {
     const auto& b = ring.buckets[i];
     auto& entry = status["buckets"][i];
@@ -133,6 +136,9 @@ void add_cluster_sizes(nlohmann::json& status, const protocol::ring& ring, const
   auto owned = protocol::bytes_owned(ring, sizes.bytes);
   for (size_t i = 0; i < ring.members.size() && !owned.empty(); ++i)
     status["members"][i]["bytes"] = owned[ring.members[i].id];
+  auto by_owner = protocol::has_slots_by_owner(ring.settings, env.config.slots_by_owner);
+  if (auto notes = protocol::uneven_load(ring, sizes, by_owner); !notes.empty())
+    status["uneven_load"] = std::move(notes);
 }
 
 nlohmann::json status_json(node_self self) {
@@ -401,7 +407,7 @@ void on_status(node_self self, const status_query& query) {
               add_waiting_requests(all->status, *ring, s);
               add_vacating(all->status, *ring, s);
               if (s.sizes)
-                add_cluster_sizes(all->status, *ring, *s.sizes);
+                add_cluster_sizes(all->status, *self->state.env, *ring, *s.sizes);
               if (s.backlog) {
                 all->status["stop_check"] = stop_check_json(self->state, *s.backlog);
                 add_zones(self, all->status, s);

@@ -6,6 +6,7 @@
 #include "config/json_text.hpp"
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/health/self_repair.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
@@ -404,6 +405,8 @@ void on_order(ring_manager_self self, topology_query& x) {
     auto shown = to_json(st.env->shared->addresses.in(st.ring()), st.state, st.env->config, st.measured.usage, bytes,
                          st.measured.pace);
     shown["node"] = st.env->name;
+    shown["cluster_clients"] =
+        protocol::cluster_clients_word(protocol::has_slots_by_owner(st.ring().settings, st.env->config.slots_by_owner));
     shown["vacate_after_s"] = protocol::vacate_after(st.ring(), st.env->config.vacate_after).count();
     for (const auto& [node, note] : st.vacating.notes)
       if (const auto* m = st.ring().find(node))

@@ -42,6 +42,7 @@ std::string take_shape(config::cluster_config& config, const std::string& shape,
   config.durability_interval = parsed.config->durability_interval;
   if (config.vacate_after.count() == 0)
     config.vacate_after = parsed.config->vacate_after;
+  config.slots_by_owner = config.slots_by_owner || parsed.config->slots_by_owner;
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include "apps/serve/serve_network.hpp"
 #include "apps/transfer/options.hpp"
 #include "base/text.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "storage/identity_file.hpp"
 
 #include <fmt/format.h>
@@ -49,6 +50,8 @@ struct child_node {
       words.insert(words.end(), {"--protected-mode", *options.protected_mode ? "yes" : "no"});
     if (options.cluster_enabled)
       words.insert(words.end(), {"--cluster-enabled", *options.cluster_enabled ? "yes" : "no"});
+    if (options.slots_by_owner)
+      words.insert(words.end(), {"--cluster-clients", protocol::cluster_clients_word(*options.slots_by_owner)});
     if (!options.zone.empty())
       words.insert(words.end(), {"--zone", options.zone});
     if (options.vacate_after)

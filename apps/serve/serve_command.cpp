@@ -9,6 +9,7 @@
 #include "config/json_reader.hpp"
 #include "config/peer_secret.hpp"
 #include "config/rules.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "storage/files.hpp"
 
 #include <CLI/CLI.hpp>
@@ -26,10 +27,10 @@ namespace {
 
 constexpr uint16_t local_nodes_max = 16, founders_max = 256;
 
-/// True for the options that are also directives of Redis.
+/// True for the options that a redis.conf can also give.
 bool is_shared_with_redis(const std::string& name) {
   return name == "port" || name == "bind" || name == "dir" || name == "requirepass" || name == "protected-mode" ||
-         name == "cluster-enabled";
+         name == "cluster-enabled" || name == "cluster-clients";
 }
 
 /// The text of each option by its name, without the dashes. An empty text counts as not given.
@@ -283,6 +284,9 @@ result<serve_options> read_options(given_options given) {
     return given.wrong("vacate-after-s", "must be " + config::vacate_after_allowed());
   CREMA_TRY(x.protected_mode, given.yes_or_no("protected-mode"));
   CREMA_TRY(x.cluster_enabled, given.yes_or_no("cluster-enabled"));
+  x.slots_by_owner = protocol::parse_cluster_clients(given.text("cluster-clients"));
+  if (given.has("cluster-clients") && !x.slots_by_owner.has_value())
+    return given.wrong("cluster-clients", "must be one_master or owners");
   CREMA_TRY(auto sharded, given.yes_or_no("sharded"));
   x.sharded = sharded.value_or(false);
   CREMA_TRY(auto skips, given.yes_or_no("skip-unsupported"));
@@ -334,7 +338,7 @@ void add_serve_command(CLI::App& app, action& chosen) {
       "nodes behind its names");
   given->add_switch(
       *command, "sharded",
-      "Found a cluster that spreads each db over all nodes, so that each further node adds disk and throughput");
+      "Found a cluster that spreads each db over all nodes. They add throughput if the clients use them all");
   add("name", "NAME", "The name of this node, read at its first start (default: HOST-PORT as advertised)");
   add("zone", "NAME", "The rack or site of this node, read at its first start. Copies go to different zones");
   add("vacate-after-s", "SECONDS", "Copy the data of a node that is absent so long to the others (default: 0, never)");
@@ -344,6 +348,8 @@ void add_serve_command(CLI::App& app, action& chosen) {
   add("http-bind", "ADDRESS", "The address on which HTTP listens, or * for all of IPv4 and IPv6 (default: 127.0.0.1)");
   add("protected-mode", "WORD", "With no, other machines are served without a password (default: yes)");
   add("cluster-enabled", "WORD", "With no, all nodes look like one Redis server to clients (default: yes)");
+  add("cluster-clients", "WORD",
+      "With owners, slots and sharded primaries are spread over all nodes (default: one_master)");
   add("config", "FILE", "Further settings, such as tls and storage: a configuration file without nodes and buckets");
   add("recovery-password-file", "FILE",
       "Enable the user crema-recovery here, with all rights and the password in this file");

@@ -123,6 +123,7 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
 
   if (auto& tls = parsed.config->tls)
     tls->certificate_names_user = options.redis.certificate_names_user.value_or(true);
+  parsed.config->slots_by_owner = options.slots_by_owner.value_or(parsed.config->slots_by_owner);
   parsed.config->vacate_after = options.vacate_after.value_or(parsed.config->vacate_after);
   auto& node = parsed.config->nodes.front();
   node.zone = options.zone;

@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "config/listen.hpp"
 #include "config/loose_json.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "storage/identity_file.hpp"
@@ -24,6 +25,8 @@ given_settings settings_in(const serve_options& options, const config::cluster_c
   given_settings given{redis.cluster, redis.users, redis.user_rules, options.password};
   if (config.cluster_enabled)
     given.settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
+  if (options.slots_by_owner.has_value() || config.slots_by_owner)
+    given.settings[protocol::setting::cluster_clients] = protocol::cluster_clients_word(config.slots_by_owner);
   if (options.vacate_after || config.vacate_after.count() != 0)
     given.settings[protocol::setting::vacate_after] = std::to_string(config.vacate_after.count());
   if (!redis.disabled.names.empty())

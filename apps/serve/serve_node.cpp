@@ -191,7 +191,9 @@ result<int> start_and_run(const serve_options& options) {
   if (directory.record.joins)
     start.join.emplace();
   auto of_node = config;
-  of_node.vacate_after = {}; // The hooks store it in the ring, and only that value counts.
+  // The hooks store these two in the ring, and only those values count.
+  of_node.vacate_after = {};
+  of_node.slots_by_owner = false;
   auto code = run_node(of_node, config.nodes.front().name, start);
   if (!other.is_found())
     return code;

@@ -43,7 +43,7 @@ struct serve_options {
   std::string name;
   std::string zone;
   std::string config_file;
-  std::optional<bool> protected_mode, cluster_enabled;
+  std::optional<bool> protected_mode, cluster_enabled, slots_by_owner;
   std::optional<std::chrono::seconds> vacate_after;
   std::string recovery_file;
   bool sharded = false;     ///< A new cluster spreads each db over all nodes.

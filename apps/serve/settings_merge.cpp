@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "gateway/acl/passwords.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
@@ -59,17 +60,19 @@ std::string default_user_with(const acl::stored_users& users, const std::string&
 texts_by_setting values_in_ring(const protocol::ring& ring) {
   namespace setting = protocol::setting;
   texts_by_setting values{{password_line, joined(default_user_in(ring.users).passwords, " ")}};
-  for (const auto* name : {setting::maxmemory, setting::maxmemory_policy, setting::events, setting::busy_after,
-                           setting::cluster_enabled, setting::vacate_after, disabled_commands_setting})
+  for (const auto* name :
+       {setting::maxmemory, setting::maxmemory_policy, setting::events, setting::busy_after, setting::cluster_enabled,
+        setting::cluster_clients, setting::vacate_after, disabled_commands_setting})
     values[name] = ring.settings.text_of(name);
   for (const auto& [user, words] : ring.users)
     values[line_of_user(user)] = words;
   return values;
 }
 
-/// Two settings are stored even at their defaults, so that they override the file of a cluster.
+/// Some settings are stored even at their defaults, so that they override the file of a cluster.
 bool means_default(const std::string& name, const std::string& value) {
   return value.empty() || (name == protocol::setting::cluster_enabled && value == "yes") ||
+         (name == protocol::setting::cluster_clients && value == protocol::cluster_clients_word(false)) ||
          (name == protocol::setting::vacate_after && value == "0");
 }
 

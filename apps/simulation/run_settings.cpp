@@ -97,6 +97,7 @@ config::cluster_config cluster_of(const run_options& o) {
     cluster.sync.log_entries_max = 10;
     cluster.hints.age_max = std::chrono::seconds{20};
   }
+  cluster.slots_by_owner = o.seed % 7 == 6;
   if (o.seed % 4 == 2) // Nothing is in memory, so owners vouch by their clocks.
     cluster.storage.object_cache_mb = 0;
   for (size_t i = 0; i < o.nodes; ++i) {

@@ -5,6 +5,7 @@
 #include "apps/simulation/checkers/crdt_promises.hpp"
 #include "apps/simulation/checkers/page_watch.hpp"
 #include "apps/simulation/checkers/slow_service.hpp"
+#include "apps/simulation/checkers/spread_service.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/checkers/time_watch.hpp"
@@ -130,6 +131,8 @@ public:
       return;
     if (!collections_.pages_settle())
       return;
+    if (world_.cluster().slots_by_owner && !options_.sites)
+      check_primaries_stay_spread(world_, members().front());
     repair_damage();
     if (options_.sites)
       check_primary_zones(world_);

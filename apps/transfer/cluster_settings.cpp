@@ -3,6 +3,7 @@
 #include "base/result.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/script_times.hpp"
 
 #include <algorithm>
@@ -26,6 +27,8 @@ std::string default_of(const std::string& name) {
   constexpr protocol::script_times usual;
   if (name == protocol::setting::maxmemory || name == protocol::setting::vacate_after)
     return "0";
+  if (name == protocol::setting::cluster_clients)
+    return protocol::cluster_clients_word(false);
   if (name == protocol::setting::maxmemory_policy)
     return protocol::word_of(protocol::eviction_policy::noeviction);
   if (name == protocol::setting::busy_after)
@@ -160,8 +163,9 @@ std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings
     notes.push_back(std::string{events_setting} + " is not in this backup: " + events.error().text);
   if (!events) // The user may not call CONFIG GET.
     return notes;
-  for (const std::string name : {protocol::setting::busy_after, protocol::setting::cpu_limit,
-                                 protocol::setting::cluster_enabled, protocol::setting::vacate_after}) {
+  for (const std::string name :
+       {protocol::setting::busy_after, protocol::setting::cpu_limit, protocol::setting::cluster_enabled,
+        protocol::setting::cluster_clients, protocol::setting::vacate_after}) {
     if (auto value = read_setting(nodes, name); !value)
       notes.push_back(name + " is not in this backup: " + value.error().text);
     else if (!value->empty())

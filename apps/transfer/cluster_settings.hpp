@@ -1,5 +1,6 @@
 // The settings that hold for a whole cluster, besides its users: function libraries, notify-keyspace-events, the
-// times of scripts, cluster-enabled, vacate-after-s, and the budget that the dbs of `crema serve` share.
+// times of scripts, cluster-enabled, cluster-clients, vacate-after-s, and the budget that the dbs of `crema serve`
+// share.
 #pragma once
 
 #include "apps/transfer/failures.hpp"

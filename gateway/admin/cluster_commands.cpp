@@ -1,10 +1,12 @@
 // CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and nobody is ever sent
 // elsewhere (MOVED). So clients that add up DBSIZE or SCAN over all masters are right only if there is one master. That
-// is the default; "cluster_clients": "owners" sends them straight to an owner of each key instead.
+// is the default; `cluster-clients owners` sends them straight to an owner of each key instead.
 // With `cluster-enabled no`, these commands fail as they do on a single Redis server.
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "protocol/ring/cluster_clients.hpp"
+#include "protocol/ring/even_leaders.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <fmt/format.h>
@@ -38,27 +40,46 @@ struct served_slots {
   }
 };
 
-/// By the owners of the default bucket, whose keys these clients use: the first one that is up.
+/// The possible masters of each partition of the default bucket, whose keys these clients use, as places in the view.
+/// They are its owners that are up, or else any node that is. In a strong bucket only the first counts: the primary.
+protocol::ring_table master_candidates(const served_slots& all) {
+  const auto& view = all.view;
+  auto has_primaries = view.default_bucket().has_primaries();
+  protocol::ring_table rows;
+  for (size_t first = 0; first < view.owners.size(); first += view.copies) {
+    auto& row = rows.emplace_back();
+    for (auto i = first; i < first + view.copies && (row.empty() || !has_primaries); ++i)
+      if (all.up[view.owners[i]])
+        row.push_back(static_cast<node_id>(view.owners[i]));
+    if (row.empty()) {
+      auto any = std::find(all.up.begin(), all.up.end(), true);
+      row.push_back(static_cast<node_id>(any != all.up.end() ? any - all.up.begin() : view.owners[first]));
+    }
+  }
+  return rows;
+}
+
 served_slots find_served_slots(const environment& env) {
   served_slots all{env.view(), {}, {}};
   auto names = env.facts().members_up();
-  for (const auto& node : all.view.nodes)
+  std::map<node_id, uint32_t> weights;
+  for (const auto& node : all.view.nodes) {
+    weights[static_cast<node_id>(all.up.size())] = node.weight;
     all.up.push_back(names.empty() || names.count(node.name) > 0);
+  }
+  auto candidates = master_candidates(all);
+  if (!candidates.empty() && !protocol::has_slots_by_owner(*env.settings(), env.opts().slots_by_owner)) {
+    all.ranges.push_back({0, slot_count - 1, to_index(candidates.front().front())});
+    return all;
+  }
   auto slots = slot_count / env.opts().partitions;
   uint32_t first = 0;
-  const auto& places = all.view.owners;
-  for (auto owners = places.begin(); owners != places.end(); owners += all.view.copies, first += slots) {
-    auto found = std::find_if(owners, owners + all.view.copies, [&all](size_t node) { return all.up[node]; });
-    size_t node = found != owners + all.view.copies ? *found : *owners;
-    if (!env.opts().slots_by_owner) {
-      auto any = static_cast<size_t>(std::find(all.up.begin(), all.up.end(), true) - all.up.begin());
-      all.ranges.push_back({0, slot_count - 1, all.up[node] || any == all.up.size() ? node : any});
-      break;
-    }
-    if (!all.ranges.empty() && all.ranges.back().node == node)
+  for (auto master : protocol::even_leaders(candidates, weights)) {
+    if (!all.ranges.empty() && all.ranges.back().node == to_index(master))
       all.ranges.back().last += slots;
     else
-      all.ranges.push_back({first, first + slots - 1, node});
+      all.ranges.push_back({first, first + slots - 1, to_index(master)});
+    first += slots;
   }
   return all;
 }

@@ -9,6 +9,7 @@
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/settings_edit.hpp"
+#include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 
@@ -115,6 +116,12 @@ result<std::string> canonical_vacate_after(std::string_view text) {
   return fail("argument must be " + config::vacate_after_allowed());
 }
 
+result<std::string> canonical_cluster_clients(std::string_view text) {
+  if (protocol::parse_cluster_clients(text).has_value())
+    return to_lower(text);
+  return fail("argument(s) must be one of the following: one_master, owners");
+}
+
 /// A setting of the ring that overrides a field of the configuration, and so is stored even at its default.
 struct file_override {
   const char* name;
@@ -123,6 +130,8 @@ struct file_override {
 };
 constexpr file_override cluster_support{protocol::setting::cluster_enabled, first_with_single_server,
                                         canonical_yes_or_no};
+constexpr file_override slot_masters{protocol::setting::cluster_clients, first_with_cluster_clients,
+                                     canonical_cluster_clients};
 constexpr file_override vacating_time{protocol::setting::vacate_after, first_with_sites, canonical_vacate_after};
 
 parameter overriding(const file_override& x, const std::string& configured, const call& c,
@@ -243,6 +252,7 @@ std::vector<parameter> parameters(const call& c, protocol::setting_changes& want
           {"tcp-keepalive", "300"},
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},
           overriding(cluster_support, opts.cluster_enabled ? "yes" : "no", c, wanted),
+          overriding(slot_masters, protocol::cluster_clients_word(opts.slots_by_owner), c, wanted),
           overriding(vacating_time, std::to_string(opts.vacate_after_s), c, wanted),
           {"io-threads", std::to_string(opts.threads)},
           {protocol::setting::events, env.setting(protocol::setting::events)},

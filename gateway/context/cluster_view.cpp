@@ -53,7 +53,7 @@ cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
   view.buckets = ring.buckets;
   for (const auto& m : ring.members)
-    view.nodes.push_back({m.name, m.host, m.resp_port, m.id, m.is_vacated()});
+    view.nodes.push_back({m.name, m.host, m.resp_port, m.id, m.is_vacated(), m.weight});
   for (const auto& g : ring.groups)
     view.groups.push_back(g.name);
   for (const auto& b : ring.buckets)

@@ -54,9 +54,10 @@ struct cluster_view {
     uint16_t resp_port = 0;
     node_id id{};
     bool is_vacated = false;
+    uint32_t weight = 1;
     friend bool operator==(const node& a, const node& b) {
       return a.name == b.name && a.host == b.host && a.resp_port == b.resp_port && a.id == b.id &&
-             a.is_vacated == b.is_vacated;
+             a.is_vacated == b.is_vacated && a.weight == b.weight;
     }
   };
   std::vector<protocol::bucket> buckets; ///< Not empty. Connections start in the one with db 0, or the first.
@@ -121,7 +122,7 @@ struct options {
   std::string recovery_password;      ///< Not empty: of acl::user_table::recovery_name.
   bool cluster_enabled = true;        ///< Counts while the ring lacks that setting.
   int64_t vacate_after_s = 0;         ///< Likewise.
-  bool slots_by_owner = false;        ///< As in the configuration.
+  bool slots_by_owner = false;        ///< Likewise.
   uint32_t partitions = 256;          ///< Contexts are bound to a partition.
   cluster_view cluster_now;           ///< At the start.
   bool starting = false;              ///< The condition until the first gateway::set_condition().

@@ -24,6 +24,7 @@ cluster_sizes combine_reports(const ring& now, const std::map<uint32_t, size_rep
   cluster_sizes all;
   std::map<vnode_id, std::tuple<report_rank, uint64_t, uint64_t>> best; // With bytes and keys.
   for (const auto& [node, report] : reports) {
+    all.requests_by_node[static_cast<node_id>(node)] = report.requests_per_second;
     for (const auto& [id, rate] : report.requests_per_second)
       all.requests_per_second[id] += rate;
     for (const auto& x : report.vnodes)

@@ -15,6 +15,7 @@ struct cluster_sizes {
   std::map<bucket_id, bucket_size> buckets; ///< Lacks the buckets of which no partition was reported.
   bytes_by_vnode bytes;                     ///< Has every partition of these buckets.
   std::map<bucket_id, double> requests_per_second;
+  std::map<node_id, std::map<bucket_id, double>> requests_by_node; ///< Per second, for each member that has reported.
 };
 
 /// A strong partition has the size that its primary reports, or else an in-sync replica. A leaderless one has the

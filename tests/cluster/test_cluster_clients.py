@@ -31,6 +31,31 @@ class ClusterClients(ClusterCase):
         cluster["n4"].kill()
         after = wait_until(lambda: (now := self.slots(cluster["n1"]))["n4"] == 0 and now, 20 * SLOWNESS, "n4 serves nothing")
         self.assertEqual(sum(after.values()), 16384)
+        self.assertTrue(self.is_even(cluster), after)
+
+    def is_even(self, cluster):
+        """True if the slots of the running nodes differ by at most one partition."""
+        nodes = cluster.running()
+        served = self.slots(nodes[0])
+        shares = [served[node.name] for node in nodes]
+        return sum(shares) == 16384 and max(shares) - min(shares) <= 16384 // nodes[0].status()["partitions"]
+
+    def test_a_running_cluster_spreads_its_slots_as_the_status_advises(self):
+        cluster = self.cluster(buckets=[{"name": "default", "mode": "strong"}])
+        first, second = cluster["n1"], cluster["n2"]
+
+        def advice():
+            with first.client() as client:
+                for i in range(300):
+                    client.call("GET", i)
+            return second.status().get("uneven_load")
+        self.assertRegex(wait_until(advice, 20 * SLOWNESS, "the status has advice")[0], "n1 takes 100 %.*cluster-clients owners")
+        self.assertEqual(first.ask("CONFIG", "GET", "cluster-clients")[1], b"one_master")
+        self.assertIn("one_master, owners", first.ask("CONFIG", "SET", "cluster-clients", "all"))
+        self.assertEqual(second.ask("CONFIG", "SET", "cluster-clients", "OWNERS"), "OK")
+        wait_until(lambda: self.is_even(cluster), 30 * SLOWNESS, "the slots are spread")
+        self.assertEqual(second.ask("CONFIG", "SET", "cluster-clients", "one_master"), "OK")
+        wait_until(lambda: 16384 in self.slots(first).values(), 20 * SLOWNESS, "one node has all slots")
 
     def test_by_default_one_node_that_is_up_is_the_master_of_all_slots(self):
         cluster = self.cluster(buckets=BUCKETS)

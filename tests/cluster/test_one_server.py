@@ -59,6 +59,7 @@ class ClusterEnabled(ClusterCase):
         self.assertFalse(is_cluster(node))
         wait_until(lambda: "finish the upgrade" in node.ask("CLIENT", "PAUSE", 0), SOON, "CLIENT PAUSE is refused")
         self.assertIn("finish the upgrade", node.ask("CONFIG", "SET", "cluster-enabled", "yes"))
+        self.assertIn("finish the upgrade", node.ask("CONFIG", "SET", "cluster-clients", "owners"))
         self.assertEqual([node.ask("CONFIG", "SET", "cluster-enabled", "no"), node.ask("CLIENT", "UNPAUSE")], ["OK", "OK"])
 
 

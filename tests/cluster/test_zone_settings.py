@@ -17,7 +17,7 @@ def topology(node):
 class ZoneSettings(DumpCase):
     def test_from_a_served_cluster_into_one_without_zones(self):
         nodes = Served(self)
-        first = nodes.add("--secret", SECRET, "--zone", "1", "--vacate-after-s", 600).start().wait_ready()
+        first = nodes.add("--secret", SECRET, "--zone", "1", "--vacate-after-s", 600, "--cluster-clients", "owners").start().wait_ready()
         for words in "near n_per_zone=1 r=local w=local", "shop mode=strong primary_zone=1":
             done = first.ctl("bucket", "create", *words.split())
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -41,3 +41,5 @@ class ZoneSettings(DumpCase):
         near, shop = topology(target)["buckets"][16:]
         self.assertEqual((near["n"], near["n_per_zone"], near["w"], shop.get("primary_zone")), (1, 1, "local", None))
         self.assertEqual(topology(target)["vacate_after_s"], 900)
+        self.assertEqual([topology(x)["cluster_clients"] for x in (second, target)], ["owners"] * 2)
+        self.assertIn('"cluster_clients": "owners"', file.read_text())

@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/client_zone.hpp"
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/primary/round_pace.hpp"
+#include "protocol/modes/strong/primary_spread.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -64,6 +65,7 @@ struct held_partitions {
   boost::unordered_flat_map<vnode_id, held_partition*, std::hash<vnode_id>> by_id; ///< A faster index of `all`.
   std::vector<held_partition*> busy; ///< These have collected something, or await something.
   std::map<bucket_id, protocol::strong::request_origins> origins;
+  protocol::strong::primary_spread spread;
   std::map<bucket_id, protocol::strong::client_zone> client_zones;
   protocol::strong::round_pace pace;
   uint64_t unsealed_units = 0; ///< The work of the requests whose changes are in open entries.

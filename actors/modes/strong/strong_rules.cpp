@@ -3,6 +3,7 @@
 #include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
 #include "protocol/modes/strong/primary_choice.hpp"
+#include "protocol/planted.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -109,6 +110,7 @@ void strong_rules::on_ring() {
   env.shared.write().leases.with([&](protocol::strong::node_leases& x) { x.on_epoch(ring.epoch); });
   named_ = env.shared->leases.is_named(ring, env.self);
   env.shared.write().budgets.on_ring(ring, env.self);
+  held_.spread.on_ring(ring, env.config.slots_by_owner, now);
   announcer_.before_ring(held_);
   cancel_for(ring);
   auto drop = [this](auto x) {
@@ -358,9 +360,13 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     announcer_.look_at(*x);
     auto chosen = env.self; // A primary does not move for speed alone while it runs a long request.
     if (x->primary() != nullptr && (leaves || !is_paused)) {
-      const protocol::strong::primary_choice choice{context_.ring(), id, env.shared->leases,
-                                                    held_.client_zones[id.bucket].name()};
-      chosen = leaves ? choice.successor(gained) : choice.best(held_.origins[id.bucket].most_by(now));
+      auto assigned =
+          planted(protocol::bug::primaries_follow_clients) ? std::nullopt : held_.spread.assigned(id, env.self, now);
+      auto zone_of_clients = assigned ? std::nullopt : held_.client_zones[id.bucket].name();
+      const protocol::strong::primary_choice choice{context_.ring(), id, env.shared->leases, zone_of_clients};
+      chosen = leaves     ? choice.successor(gained)
+               : assigned ? choice.toward(*assigned)
+                          : choice.best(held_.origins[id.bucket].most_by(now));
     }
     if (auto roles = x->partition->proposed_roles(leaves, chosen, now))
       wanted.emplace(id, std::move(*roles));

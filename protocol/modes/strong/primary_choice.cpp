@@ -26,11 +26,16 @@ node_id primary_choice::best(std::optional<node_id> node_of_clients) const {
   auto owners = owners_to_be(ring_, vnode_);
   if (auto used = std::find(owners.begin(), owners.end(), node_of_clients); used != owners.end())
     std::rotate(owners.begin(), used, used + 1);
-  auto chosen = roles_.primary;
-  auto rank = rank_of_zone(chosen);
+  auto rank = rank_of_zone(roles_.primary);
   auto first = std::find_if(owners.begin(), owners.end(), [&](node_id x) { return rank_of_zone(x) == rank; });
-  if (first != owners.end() && is_fit(*first))
-    chosen = *first;
+  return first_fit(first != owners.end() ? *first : roles_.primary, owners);
+}
+
+node_id primary_choice::toward(node_id assigned) const { return first_fit(assigned, owners_to_be(ring_, vnode_)); }
+
+node_id primary_choice::first_fit(node_id wanted, const std::vector<node_id>& owners) const {
+  auto chosen = is_fit(wanted) ? wanted : roles_.primary;
+  auto rank = rank_of_zone(chosen);
   for (auto node : owners)
     if (auto its_rank = rank_of_zone(node); its_rank < rank && is_fit(node)) {
       chosen = node;

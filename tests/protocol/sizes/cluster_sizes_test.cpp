@@ -1,5 +1,6 @@
 #include "protocol/sizes/cluster_sizes.hpp"
 
+#include "protocol/sizes/uneven_load.hpp"
 #include "tests/protocol/topology_life.hpp"
 
 namespace crema::protocol::cluster_sizes_test {
@@ -25,6 +26,22 @@ TEST(ClusterSizes, PreferThePrimaryAndIgnoreLaggingReplicas) {
   EXPECT_TRUE(is_unused_db(b, combine_reports(now, reports)));
   reports[0].requests_per_second[1] = reports[2].requests_per_second[1] = 0.75;
   EXPECT_FALSE(is_unused_db(b, combine_reports(now, reports)));
+}
+
+TEST(ClusterSizes, ShowABusyNodeThatTakesMostRequestsOfASpreadBucket) {
+  auto now = first_ring(members(3), 3);
+  now.buckets.resize(1);
+  auto notes_for = [&now](const std::vector<double>& rates) {
+    std::map<uint32_t, size_report> reports;
+    for (uint32_t n = 0; n < rates.size(); ++n)
+      reports[n].requests_per_second[0] = rates[n];
+    return uneven_load(now, combine_reports(now, reports), false);
+  };
+  EXPECT_EQ(notes_for({200, 600, 200}).at(0).find(now.members[1].name + " takes 60 %"), 0U);
+  for (const auto& rates : {std::vector<double>{450, 300, 250}, {10, 0, 0}, {600, 400}, {1000}})
+    EXPECT_TRUE(notes_for(rates).empty()) << rates.front();
+  now.buckets[0].in_one_partition = true;
+  EXPECT_TRUE(notes_for({1000, 0, 0}).empty());
 }
 
 TEST(ClusterSizes, ExtrapolateASampleAndCountEachKeyOnce) {

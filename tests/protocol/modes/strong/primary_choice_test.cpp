@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/primary_choice.hpp"
 
 #include "protocol/modes/strong/client_zone.hpp"
+#include "protocol/modes/strong/primary_spread.hpp"
 #include "protocol/topology/role_requests.hpp"
 
 #include <gtest/gtest.h>
@@ -119,6 +120,39 @@ TEST_F(PrimaryChoice, ANewBucketBeginsInItsZoneAndSentinelFollowsThePrimary) {
   EXPECT_TRUE(preferred_masters(known).empty());
   known.roles.clear();
   EXPECT_EQ(preferred_masters(deal_roles(known).value_or(known)), (std::set{b1, b2}));
+}
+
+TEST_F(PrimaryChoice, MovesToItsAssignedOwnerIfThatIsFitAndElseOnlyIntoThePrimaryZone) {
+  roles().primary = c1;
+  EXPECT_EQ(choice().toward(b2), b2);
+  leases.set_pace(b2, {peer_pace::probation});
+  EXPECT_EQ(choice().toward(b2), c1);
+  known.buckets[0].primary_zone = "b";
+  EXPECT_EQ(choice().toward(b2), b1);
+}
+
+TEST_F(PrimaryChoice, SpreadsOverTheOwnersInSyncOnceTheyAreSteadyAndWithinThePrimaryZone) {
+  using shares = std::map<std::optional<node_id>, int>;
+  known.owners = ring_table(20, known.owners.front());
+  for (auto vnode : strong_vnodes(known, known.buckets[0]))
+    known.roles.emplace(vnode, roles());
+  primary_spread spread;
+  auto shares_after = [&](std::chrono::seconds time) {
+    spread.on_ring(known, true, now);
+    shares found;
+    for (const auto& [vnode, x] : known.roles)
+      ++found[spread.assigned(vnode, x.primary, now + time)];
+    return found;
+  };
+  EXPECT_EQ(shares_after(0s), (shares{{a1, 4}, {a2, 4}, {b1, 4}, {b2, 4}, {c1, 4}}));
+  for (auto& [vnode, x] : known.roles)
+    x.in_sync.erase(c1);
+  EXPECT_EQ(shares_after(0s), (shares{{a1, 20}}));
+  EXPECT_EQ(shares_after(10s), (shares{{a1, 5}, {a2, 5}, {b1, 5}, {b2, 5}}));
+  known.buckets[0].primary_zone = "b";
+  EXPECT_EQ(shares_after(0s), (shares{{b1, 10}, {b2, 10}}));
+  known.settings = known.settings.with({{"cluster-clients", "one_master"}});
+  EXPECT_EQ(shares_after(0s), (shares{{std::nullopt, 20}}));
 }
 
 } // namespace
