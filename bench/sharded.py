@@ -1,15 +1,11 @@
-"""What crossing partitions costs on three nodes (`scripts/bench --sharded`): requests, ordered pipelines and job queues."""
+"""What crossing partitions costs on three nodes (`scripts/bench --sharded`): requests and ordered pipelines."""
 from __future__ import annotations
 
 import argparse
 import contextlib
-import shutil
-import time
-from typing import Callable
 
 import harness  # type: ignore[import]
 import measure as shared
-import test_job_queues as queues  # type: ignore[import]
 
 KEY = "key:__rand_int__"
 BY_KEY, ORDERED = 0, 1
@@ -56,41 +52,3 @@ def request_costs(options: argparse.Namespace) -> dict[str, dict[str, float]]:
         print(f"{name:<24}{row['throughput']:>12,.0f}{row['cpu_us']:>10.1f}{ratios['cpu_us']:>8.2f}"
               f"{row['p50_ms']:>10.2f}{ratios['p50_ms']:>8.2f}")
     return rows
-
-
-def jobs_per_second(case: queues.JobQueues, node: harness.Node, name: str, count: int) -> float:
-    """No job is delayed or fails. The first one is not timed, because it waits for the programs to start."""
-    producer_command, worker_command, variables = queues.programs_of(case, name)
-    log = case.directory() / "jobs.log"
-    log.touch()
-    environment = queues.environment_for(node, log, variables)
-
-    def has_finished(jobs: int) -> Callable[[], bool]:
-        return lambda: bool(log.read_text().count("\n") >= jobs)
-
-    with case.running(worker_command, environment), case.running(producer_command, environment) as producer:
-        producer.stdin.write(b"1\n")
-        harness.wait_until(has_finished(1), 120, f"{name} has started")
-        begun = time.monotonic()
-        producer.stdin.write(b"1\n" * count)
-        harness.wait_until(has_finished(count + 1), 600, f"{name} has run its jobs")
-        return count / (time.monotonic() - begun)
-
-
-def job_rates(options: argparse.Namespace, *serve_options: str) -> dict[str, float]:
-    case = queues.JobQueues()
-    case.clusters, case.directories = [], []
-    try:
-        node = queues.served_cluster(case, *serve_options).running()[0]
-        rates = {name: jobs_per_second(case, node, name, max(options.requests // 20, 1)) for name in ("bullmq", "sidekiq", "celery")}
-    finally:
-        for cluster in case.clusters:
-            cluster.stop()
-        for directory in case.directories:
-            shutil.rmtree(directory)
-    print(" ".join(["crema serve", *serve_options]).ljust(24) + ", ".join(f"{name} {rate:,.0f} jobs/s" for name, rate in rates.items()))
-    return rates
-
-
-def measure(options: argparse.Namespace) -> dict[str, object]:
-    return {"requests": request_costs(options), "jobs": {"one_partition": job_rates(options), "sharded": job_rates(options, "--sharded")}}

@@ -24,5 +24,6 @@ def job(self, number):
 
 
 if __name__ == "__main__":
+    queues = os.environ.get("JOB_QUEUES", "celery").split()
     for number in map(int, sys.stdin):
-        job.apply_async([number], countdown=0.5 if number % 7 == 0 else None)
+        job.apply_async([number], countdown=0.5 if number % 7 == 0 else None, queue=queues[number % len(queues)])

@@ -24,7 +24,9 @@ class Job
 end
 
 unless Sidekiq.server?
+  queues = ENV.fetch("JOB_QUEUES", "default").split
   $stdin.each_line.lazy.map(&:to_i).each do |number|
-    number % 7 == 0 ? Job.perform_in(0.5, number) : Job.perform_async(number)
+    job = Job.set(queue: queues[number % queues.size])
+    number % 7 == 0 ? job.perform_in(0.5, number) : job.perform_async(number)
   end
 end
