@@ -245,7 +245,7 @@ struct coordinator_state : request_port, listing_port {
     auto at = now();
     for (auto* notes : {&everywhere, &present})
       notes->tell(
-          *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
+          *ring, env->self, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
           [this](node_id to, replica_op op) { send(to, std::move(op)); });
     send_all();
     pieces.flush(*self, *env, [this](node_id node, uint64_t request) {

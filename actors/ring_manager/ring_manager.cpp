@@ -306,6 +306,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
   prepare_role_requests(st);
   st.directories.own = options.directory;
   st.directories.sealed = load_sealed(*st.store, st.directories.own);
+  if (st.ring().epoch == 1 && !st.directories.sealed && st.env->config.slots_by_owner)
+    st.first_copysets.emplace();
   st.upgraded = load_upgraded(*st.store);
   st.agreed->set_sealed(st.directories.sealed);
   st.news = true;
@@ -327,6 +329,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         settle(self);
         admit_candidates(self); // First, so that nodes that join together are copied to together.
         settle(self);
+        propose_first_copysets(self);
         step_if_due(self);
         settle(self);
         s.candidates.answer(*s.env, s.ring(), s.now());

@@ -26,6 +26,7 @@ protocol::planning given(const ring_manager_state& st) {
   result.directories = known_directories(st);
   result.state = st.state;
   result.bytes = known_bytes(st);
+  result.wants_copysets = wants_copysets(st);
   return result;
 }
 

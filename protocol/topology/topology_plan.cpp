@@ -2,6 +2,7 @@
 
 #include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
+#include "protocol/ring/copysets.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/sizes/byte_balance.hpp"
 #include "protocol/topology/topology_draft.hpp"
@@ -53,6 +54,26 @@ size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
   return static_cast<size_t>(std::count_if(made.begin(), made.end(), [&under_way](const partition_copy& copy) {
     return under_way.count({copy.partition, copy.to}) == 0;
   }));
+}
+
+/// The table with copysets, if a plan should take it instead of `next`. Joins take it if it copies no more data. A
+/// rebalance that has nothing else to do takes it at any cost.
+std::optional<ring_table> better_with_copysets(const ring& now, const ring_table& running, const ring_table& next,
+    const std::vector<topology_change>& changes, const topology_draft& draft, const bytes_by_vnode& bytes) {
+  auto is_requested = changes.size() == 1 && std::holds_alternative<rebalance>(changes.front()) && next == running;
+  auto only_joins = std::all_of(changes.begin(), changes.end(), [](const auto& x) { return std::holds_alternative<join_node>(x); });
+  if (!(is_requested || only_joins) || !draft.groups.empty() || partitions_in_use(now).size() < now.partitions())
+    return std::nullopt;
+  auto table = balance_bytes(now, claim_copysets(running, draft.staying(), draft.owners_per_partition), draft, bytes);
+  auto cost_of = [&](const ring_table& x) {
+    auto made = copies_to_make(now.owners, x, places_of(now, draft.buckets));
+    return now.joint() ? beyond(made, now) : made.size();
+  };
+  auto is_empty = !bytes.empty() && std::all_of(bytes.begin(), bytes.end(), [](const auto& x) { return x.second == 0; });
+  auto saves_a_quarter = 4 * sharing_pairs(table) < 3 * sharing_pairs(next);
+  if (saves_a_quarter && (is_requested || is_empty || cost_of(table) <= cost_of(next)))
+    return table;
+  return std::nullopt;
 }
 
 /// The copies that the rows in use lack among the members that stay.
@@ -260,6 +281,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   auto next = deal(now, owners, with_replacements(running, draft.replaced), draft);
   if (!draft.only_replaced && !(draft.only_buckets && next == running))
     next = balance_bytes(now, std::move(next), draft, given.bytes);
+  if (given.wants_copysets)
+    next = better_with_copysets(now, running, next, changes, draft, given.bytes).value_or(next);
   if (auto why = why_zones_lack_copies(draft, next); !why.empty())
     return refused{why};
   auto buckets = on_their_way(settled(now), draft);

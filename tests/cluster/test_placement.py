@@ -100,6 +100,22 @@ class Placement(ClusterCase):
         self.assertIn(share.pop("n1"), (170, 171))  # Two sixths of 512.
         self.assertTrue(all(count in (85, 86) for count in share.values()), share)
 
+    def test_a_new_cluster_whose_clients_go_to_owners_forms_copysets(self):
+        cluster = self.cluster(6, buckets=[STRICT, {"name": "strong", "db": 1, "mode": "strong"}], cluster_clients="owners")
+        load = Load(cluster, KEYS, self.seed)
+        load.start()
+        wanted = {frozenset(["n1", "n2", "n3"]), frozenset(["n4", "n5", "n6"])}
+
+        def has_copysets(node):
+            shown = topology(node)
+            return shown["job"] is None and set(map(frozenset, shown["owners"])) == wanted
+
+        wait_until(lambda: all(map(has_copysets, cluster)), CHANGE, "the copysets have formed")
+        load.wait_writes(2 * KEYS, CHANGE)
+        load.stop()
+        self.assertEqual(load.failures, [])
+        self.verify(cluster, load)
+
     # -- Groups --
 
     def assert_in_groups(self, node, size):

@@ -201,7 +201,8 @@ void strong_rules::expect(const replica_op& op) const {
 
 std::optional<lease_instant> strong_rules::flush_due() const {
   auto due = held_.busy.empty() ? std::nullopt : held_.pace.waits_until();
-  for (auto poll : {requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due()})
+  auto sync = sync_pace_.waits_until();
+  for (auto poll : {sync && has_unsynced() ? sync : std::nullopt, requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due()})
     if (poll && (!due || poll < due))
       due = poll;
   return due;
@@ -226,11 +227,14 @@ void strong_rules::collect() {
     return;
   request_bytes_ = held_.unsealed_units = 0;
   round_ = now;
-  auto any = false;
+  auto any = false, is_synced = false;
   for (auto* x : held_.busy) {
     x->in_round = x->partition->seal_entry();
     any = any || x->in_round;
+    is_synced = is_synced || (x->in_round && needs_fsync(*x));
   }
+  if (is_synced)
+    sync_pace_.on_writes(context_.env().self, held_.pace.waiting_writes(), now);
   rounds_ += any ? 1 : 0;
   if (any || held_.pace.waits_until()) // A primary that is one no more has dropped its writes.
     held_.pace.on_begun(now);
@@ -284,20 +288,25 @@ void strong_rules::on_written() {
 }
 
 bool strong_rules::wants_disk() const {
+  auto until = sync_pace_.waits_until();
+  return has_unsynced() && (!until || context_.env().own_time() >= *until);
+}
+
+bool strong_rules::has_unsynced() const {
   return std::any_of(held_.busy.begin(), held_.busy.end(),
                      [](const held_partition* x) { return x->partition->wants_disk(); });
 }
 
 void strong_rules::on_sync() {
+  sync_pace_.on_begun(context_.env().own_time());
   for (auto* x : held_.busy)
     if (x->partition->wants_disk())
       x->partition->on_sync();
 }
 
 void strong_rules::on_disk() {
-  if (held_.busy.empty())
-    return;
   auto now = context_.env().own_time();
+  sync_pace_.on_ended(now);
   for (auto* x : held_.busy)
     if (x->partition->syncs()) {
       x->on_disk = true;
@@ -315,7 +324,11 @@ void strong_rules::on_message(node_id from, const log_message& m, const answer_f
   // Only for this partition's sake: to write for each of thousands would take the square of their number.
   if (found->second->store.has_unwritten() && protocol::strong::partition::reads_for(m))
     context_.write_now(answer);
-  found->second->partition->on_message(from, m, context_.env().own_time(), sender(*found->second));
+  auto now = context_.env().own_time();
+  for (const auto& entry : m.entries)
+    if (!entry.replies.empty() && needs_fsync(*found->second)) // The last reply holds the partition's counts.
+      sync_pace_.on_writes(from, entry.replies.size() - 1, now);
+  found->second->partition->on_message(from, m, now, sender(*found->second));
   catch_ups_.look_at(*found->second);
   held_.wake(*found->second);
 }

@@ -6,6 +6,7 @@
 #include "actors/modes/strong/change_announcer.hpp"
 #include "actors/modes/strong/eviction_polls.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
+#include "protocol/modes/strong/log/sync_pace.hpp"
 
 namespace crema {
 
@@ -54,6 +55,7 @@ private:
   /// A round of this size does not wait for the one before it. Its entry then needs no pieces on a link.
   static constexpr protocol::tunable<size_t> round_bytes_max{size_t{512} << 10, 100, 2000};
   bool round_is_under_way() const;
+  bool has_unsynced() const;
   void follow_settings();
   void note_chores(held_partition& x);
   void publish_events(vnode_id id, protocol::strong::primary& primary);
@@ -70,6 +72,7 @@ private:
   held_partitions held_;
   catch_up_sender catch_ups_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
+  protocol::strong::sync_pace sync_pace_;
   eviction_polls eviction_polls_;
   change_announcer announcer_{context_};
   lease_instant round_{};             // When something was collected last.

@@ -28,6 +28,7 @@ public:
   void on_resolution(lease_instant now) { resolutions_due_ = resolutions_due_.value_or(now + resolution_wait_max); }
   /// A read or a vote may depend on the next round.
   void on_awaited() { is_awaited_ = true; }
+  size_t waiting_writes() const { return waiting_; }
   /// The writes that have waited are in it.
   void on_begun(lease_instant now) {
     if (waiting_ + in_round_ / 2 < expected_)
