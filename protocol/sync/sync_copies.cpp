@@ -196,7 +196,7 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   else if (!sources.empty())
     plan_refill(v, sources, false, out);
   else if (v.note.state == vnode_state::unsure && unsure.count(self_) > 0 &&
-           unsure.size() >= needed_for_bootstrap(v.note.id) &&
+           unsure.size() >= needed_for_bootstrap(v.note.id) && !may_be_missed(incomplete, away, w_of(v.note.id)) &&
            !may_be_missed(incomplete, away, most_acknowledged(v.note.id))) {
     out.bootstraps.push_back({v.note.id});
     if (!v.bootstrapped_with) // Else it is being bootstrapped.

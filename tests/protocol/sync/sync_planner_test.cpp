@@ -525,6 +525,15 @@ TEST_F(Bootstraps, WaitForWhoMayHaveWhatALostDiskHad) {
   EXPECT_TRUE(begins()) << "who is here and incomplete would wait for us as well";
 }
 
+TEST_F(Bootstraps, WaitForTheWriteQuorumOfACausalBucketToo) {
+  auto ring = *make_ring();
+  ring.buckets.front().mode = *mode_named("causal");
+  planner.on_ring(std::make_shared<const protocol::ring>(ring));
+  EXPECT_TRUE(begins()) << "both are new";
+  remembers(b, {{a, 1}, {b, 1}}, 2);
+  EXPECT_FALSE(begins()) << "b and c were a write quorum";
+}
+
 TEST_F(Bootstraps, WaitAlsoIfBothHaveLostTheirDisks) {
   remembers(a, {{a, 2}, {b, 1}}, 2);
   EXPECT_FALSE(begins()) << "b remembers another directory";
