@@ -65,7 +65,8 @@ result<void> refill::replace_heads(held_vnode& at, fill_page& page, const answer
 result<fill_page> refill::make_fill_page(const fill_request& request, const answer_fn& answer) {
   auto id = request.vnode();
   CREMA_TRY(auto* at, vnodes_.find(id));
-  if (at->role != vnode_role::owner || !at->whole())
+  auto may_be_last_copy = at->former && vnodes_.ring().last_vacating != 0; // See sync_planner::plan_owner().
+  if ((at->role != vnode_role::owner && !may_be_last_copy) || !at->whole())
     return fail(errc::incomplete, fmt::format("{} is being filled", env_->name));
   // A process that dies leaves what it has given parts of: to go on is right as long as the log tells what has changed.
   auto source = vnodes_.self() + at->remade;

@@ -20,7 +20,10 @@ bool sync_planner::plan_owner(own_vnode& v, sync_plan& out) {
     all_known = false;
     if (v.behind.count(node) == 0)
       logs.push_back(node);
-    if (const auto* note = mirrored(node, v.note.id); note->complete() || (note->whole() && all_closed(v)))
+    const auto* note = mirrored(node, v.note.id);
+    // Owners that were vacated together may have trimmed writes from their logs that no present owner has.
+    auto may_be_last_copy = note->role == vnode_role::temporary && ring_->last_vacating != 0 && v.note.complete();
+    if (note->complete() || may_be_last_copy || (note->whole() && all_closed(v)))
       sources.push_back(node);
   }
   auto needs_copy = logs.empty() && !sources.empty(); // A copy only when nobody's log is left to learn from.

@@ -1,4 +1,5 @@
 // Causal sessions while a member is down, after the crash of a machine, around a vacating, and between sites.
+#include "apps/simulation/sites/site_faults.hpp"
 #include "protocol/modes/causal/session.hpp"
 #include "protocol/ring/slot.hpp"
 #include "tests/simulation/small_worlds.hpp"
@@ -79,6 +80,26 @@ struct outage_world : small_world {
     run(seconds{7});
   }
 };
+
+TEST(VacatedOwners, DeliverTheWritesThatTheyTrimmedFromTheirLogs) {
+  for (auto rule : all_rules) {
+    auto o = outage_world::with(rule, true);
+    auto& spare = o.cluster.nodes.emplace_back();
+    spare.name = spare.host = "n5";
+    o.cluster.sync.log_entries_max = 10;
+    outage_world w{o};
+    auto owners = w.owners(0, "k");
+    cut_off(w, {owners[0], owners[1]});
+    session writer;
+    for (int i = 0; i < 30; ++i)
+      EXPECT_EQ(w.put(writer, owners[0], "k"), errc::ok);
+    w.run(seconds{30});
+    ASSERT_NE(w.newest_ring().last_vacating, 0U);
+    w.heal_all();
+    w.run(seconds{10});
+    EXPECT_EQ(w.get(writer, owners[2], "k"), errc::ok);
+  }
+}
 
 TEST(CausalOutages, WritesStaySmallAndOnlyTheAbsentOwnerRefusesTheirReaders) {
   for (auto rule : all_rules) {
