@@ -39,7 +39,7 @@ def jobs_per_second(case: queues.JobQueues, port: int, name: str, count: int) ->
     environment = queues.environment_for(types.SimpleNamespace(port=port), log, {**variables, "JOB_QUEUES": " ".join(QUEUES)})
 
     def wait_for_jobs(jobs: int) -> None:
-        harness.wait_until(lambda: log.read_text().count("\n") >= jobs, 600, f"{name} has run {jobs} jobs")
+        harness.wait_until(lambda: log.read_text().count("\n") >= jobs, 600, f"{name} has run {jobs} jobs", every=0.02)
 
     with contextlib.ExitStack() as stack:
         workers = [stack.enter_context(case.running([*worker_command, *worker_options], environment)) for _ in range(processes)]
@@ -58,7 +58,8 @@ def jobs_per_second(case: queues.JobQueues, port: int, name: str, count: int) ->
         for worker in paused:
             os.killpg(worker.pid, signal.SIGCONT)
         wait_for_jobs(count + 1)
-        return count / (time.monotonic() - begun)
+        seconds = time.monotonic() - begun
+    return count / seconds
 
 
 def measure(options: argparse.Namespace, redis_port: int) -> dict[str, dict[str, float]]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import argparse
 import binascii
 import contextlib
+import json
 import random
 import re
 import socket
@@ -46,6 +47,11 @@ def usage(cluster: harness.Cluster, work: Callable[[], None]) -> Row:
     return {name: after[name] - before[name] for name in before}
 
 
+def is_settled(cluster: harness.Cluster) -> bool:
+    primaries = [member["primaries"] for member in cluster["n1"].status()["members"]]
+    return bool(json.loads(cluster["n1"].ask("KV.TOPOLOGY", "SHOW"))["phase"] == "stable" and max(primaries) - min(primaries) <= 2)
+
+
 def keys_by_port(node: harness.Node, count: int) -> dict[int, list[bytes]]:
     ports = [master[1] for first, last, master, *_ in node.ask("CLUSTER", "SLOTS") for _ in range(first, last + 1)]
     keys: dict[int, list[bytes]] = {}
@@ -80,7 +86,9 @@ def costs(size: int, mode: str, options: argparse.Namespace) -> dict[str, Row]:
         stack.callback(cluster.remove)
         stack.callback(cluster.stop)
         cluster.start()
-        time.sleep(4)  # The first rounds of sync would count as idle work.
+        time.sleep(4)  # A new cluster first regroups its replicas.
+        harness.wait_until(lambda: is_settled(cluster), 120, "the replicas and primaries are in place", every=1)
+        time.sleep(2)  # The last rounds of sync would count as idle work.
         clients = [(stack.enter_context(socket.create_connection(("127.0.0.1", port), 20)), keys)
                    for port, keys in keys_by_port(cluster["n1"], options.keys).items() for _ in range(CLIENTS_PER_NODE)]
         idle = usage(cluster, lambda: time.sleep(2))
@@ -89,7 +97,8 @@ def costs(size: int, mode: str, options: argparse.Namespace) -> dict[str, Row]:
             busy = usage(cluster, lambda: send_waves(clients, command, b"x" * options.value_bytes, waves))
             each = {name: max(0, busy[name] - idle[name] * busy["seconds"] / idle["seconds"]) / (waves * len(clients)) for name in busy}
             return {"cpu_us": 1e6 * max(each[node.name] for node in cluster), "messages": each["messages"], "syncs": each["syncs"]}
-        return {command: shared.median_row([turn(command) for _ in range(options.rounds)]) for command in COMMANDS}
+        rows = {command: shared.median_row([turn(command) for _ in range(options.rounds)]) for command in COMMANDS}
+    return rows
 
 
 def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[int, Row]]]:

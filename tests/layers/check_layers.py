@@ -67,6 +67,7 @@ MODE_WORDS |= {f"protocol/modes/causal/{name}.hpp" for name in ("listed_keys", "
 BUILDS_ON = {"causal": "eventual"}
 MODES_KNOWN_TO = {"actors/modes/factory.cpp", "protocol/ring/bucket.hpp", "protocol/ring/bucket.cpp"}
 MODES_KNOWN_TO |= {"apps/simulation/checkers/stored_pages.cpp"}  # It checks what strong replicas have stored.
+MODES_KNOWN_TO |= {"apps/simulation/checkers/spread_service.cpp"}  # It checks where strong primaries are.
 
 IMPURE_CODE = re.compile(
     r"\b(?:system_clock|steady_clock|high_resolution_clock|utc_clock)\b"
