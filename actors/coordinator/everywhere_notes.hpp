@@ -33,7 +33,11 @@ public:
   }
   bool empty() const { return notes_.empty() && for_others_.empty(); }
   /// To be called for each new ring, whose owners may lack the writes.
-  void clear() { notes_.clear(); for_others_.clear(); partners_.clear(); }
+  void clear() {
+    notes_.clear();
+    for_others_.clear();
+    partners_.clear();
+  }
   /// A session has read such a write. To tell early costs writes some per cent, so it is done only then.
   void hurry() { hurried_ = true; }
 

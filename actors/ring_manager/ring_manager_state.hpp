@@ -106,7 +106,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   role_proposals roles;
   absent_members vacating;
   std::optional<turn_timer> first_copysets; ///< Set from the founding until the cluster has copysets or needs none.
-  turn_timer next_step; ///< Runs while the next step of a topology change is due.
+  turn_timer next_step;                     ///< Runs while the next step of a topology change is due.
 };
 using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
 
@@ -168,7 +168,8 @@ uint16_t oldest_linked_version(const ring_manager_state& st);
 
 // ring_copysets.cpp: few peers for each member.
 
-/// True if clients go to the owners of their keys, and all members are upgraded and linked, so that any can take copies.
+/// True if clients go to the owners of their keys, and all members are upgraded and linked, so that any can take
+/// copies.
 bool wants_copysets(const ring_manager_state& st);
 /// Proposes copysets for a cluster that has just been founded. Called at every tick.
 void propose_first_copysets(ring_manager_self self);

@@ -18,11 +18,13 @@ std::vector<node_id> take_copyset(std::vector<member>& left, size_t size) {
     ++left_in_zone[m.zone];
   }
   auto rank = [&](const member& m) {
-    return std::tuple{taken_on_host[m.host], taken_in_zone[m.zone], -left_in_zone[m.zone], -left_on_host[m.host], m.weight, m.id};
+    return std::tuple{
+        taken_on_host[m.host], taken_in_zone[m.zone], -left_in_zone[m.zone], -left_on_host[m.host], m.weight, m.id};
   };
   std::vector<node_id> nodes;
   while (nodes.size() < size) {
-    auto best = std::min_element(left.begin(), left.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
+    auto best =
+        std::min_element(left.begin(), left.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
     ++taken_on_host[best->host];
     ++taken_in_zone[best->zone];
     nodes.push_back(best->id);

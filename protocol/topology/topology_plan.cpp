@@ -59,9 +59,11 @@ size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
 /// The table with copysets, if a plan should take it instead of `next`. Joins take it if it copies no more data. A
 /// rebalance that has nothing else to do takes it at any cost.
 std::optional<ring_table> better_with_copysets(const ring& now, const ring_table& running, const ring_table& next,
-    const std::vector<topology_change>& changes, const topology_draft& draft, const bytes_by_vnode& bytes) {
+                                               const std::vector<topology_change>& changes, const topology_draft& draft,
+                                               const bytes_by_vnode& bytes) {
   auto is_requested = changes.size() == 1 && std::holds_alternative<rebalance>(changes.front()) && next == running;
-  auto only_joins = std::all_of(changes.begin(), changes.end(), [](const auto& x) { return std::holds_alternative<join_node>(x); });
+  auto only_joins =
+      std::all_of(changes.begin(), changes.end(), [](const auto& x) { return std::holds_alternative<join_node>(x); });
   if (!(is_requested || only_joins) || !draft.groups.empty() || partitions_in_use(now).size() < now.partitions())
     return std::nullopt;
   auto table = balance_bytes(now, claim_copysets(running, draft.staying(), draft.owners_per_partition), draft, bytes);
@@ -69,7 +71,8 @@ std::optional<ring_table> better_with_copysets(const ring& now, const ring_table
     auto made = copies_to_make(now.owners, x, places_of(now, draft.buckets));
     return now.joint() ? beyond(made, now) : made.size();
   };
-  auto is_empty = !bytes.empty() && std::all_of(bytes.begin(), bytes.end(), [](const auto& x) { return x.second == 0; });
+  auto is_empty =
+      !bytes.empty() && std::all_of(bytes.begin(), bytes.end(), [](const auto& x) { return x.second == 0; });
   auto saves_a_quarter = 4 * sharing_pairs(table) < 3 * sharing_pairs(next);
   if (saves_a_quarter && (is_requested || is_empty || cost_of(table) <= cost_of(next)))
     return table;

@@ -27,7 +27,7 @@ struct planning {
   bytes_by_vnode bytes;                    ///< Empty: not known.
   std::map<node_id, uint64_t> directories; ///< Of members of whom the ring does not know it, as far as known.
   topology_state state{};                  ///< Who knows the present epoch.
-  bool wants_copysets = false; ///< See ring/copysets.hpp.
+  bool wants_copysets = false;             ///< See ring/copysets.hpp.
 };
 
 /// Copies from one node to another.

@@ -202,7 +202,8 @@ void strong_rules::expect(const replica_op& op) const {
 std::optional<lease_instant> strong_rules::flush_due() const {
   auto due = held_.busy.empty() ? std::nullopt : held_.pace.waits_until();
   auto sync = sync_pace_.waits_until();
-  for (auto poll : {sync && has_unsynced() ? sync : std::nullopt, requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due()})
+  for (auto poll : {sync && has_unsynced() ? sync : std::nullopt, requests_.poll_due(), announcer_.poll_due(),
+                    eviction_polls_.due()})
     if (poll && (!due || poll < due))
       due = poll;
   return due;

@@ -14,7 +14,8 @@ TEST(EverywhereNotes, ReachOtherCopysetsLaterWhileClientsGoToOwners) {
   everywhere_notes notes;
   auto told_at = [&](int ms) {
     std::string told;
-    notes.tell(ring, node_id{0}, std::chrono::milliseconds{ms}, [](node_id) { return size_t{1}; },
+    notes.tell(
+        ring, node_id{0}, std::chrono::milliseconds{ms}, [](node_id) { return size_t{1}; },
         [&told](node_id node, const replica_op&) { told += std::to_string(to_index(node)); });
     return told;
   };

@@ -60,7 +60,8 @@ TEST(Copysets, FormWhenJoinsCopyNoMoreData) {
 TEST(Copysets, FormInOneRebalanceIfTheyAreWanted) {
   auto life = cluster_of(12, 1000);
   EXPECT_NE(why_refused(plan_topology(life.now, {rebalance{}}, {})), "");
-  auto after = allowed(settle_change(allowed(complete_change(allowed(plan_topology(life.now, {rebalance{}}, life.given)).after))));
+  auto after = allowed(
+      settle_change(allowed(complete_change(allowed(plan_topology(life.now, {rebalance{}}, life.given)).after))));
   EXPECT_EQ(sharing_pairs(after.owners), 12U);
   EXPECT_NE(why_refused(plan_topology(after, {rebalance{}}, life.given)), "");
 }

@@ -4,7 +4,8 @@
 // for a second one. So a sync waits for the rounds of all nodes that have written lately, but no longer than a sync
 // takes. The rounds then end together, and the next ones begin together.
 //
-// Invariant: a sync never waits for a lone write, or if only one node writes. After waits in vain, waiting is suspended.
+// Invariant: a sync never waits for a lone write, or if only one node writes. After waits in vain, waiting is
+// suspended.
 #pragma once
 
 #include "base/lease_clock.hpp"
