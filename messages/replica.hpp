@@ -47,6 +47,9 @@ struct replica_op {
     /// while the primary has the request. Since version 26.
     probe = 10,
     piece = 11, ///< `data` is a piece of a large batch, or a receipt (actors/link/batch_pieces.hpp). Since version 28.
+    /// `data` has reads of several strong partitions in the lane of `partition`
+    /// (protocol/modes/strong/reads/round_part.hpp). Answered with `ran`. Since version 31.
+    round_read = 12,
   };
   uint64_t request = 0; ///< Chosen by the coordinator, and returned in the answer.
   kind what = kind::get;
@@ -64,6 +67,9 @@ struct replica_op {
   /// apply: the quorum can do without this owner so far, so even a vnode that is being filled refuses a delta whose
   /// causes it lacks. Since version 31.
   bool only_in_order = false;
+  /// apply: the coordinator's zone makes the quorum, so the receiver may refuse the delta as `busy` and apply it later
+  /// (protocol/sync/hold_back/hold_back.hpp). Since version 31.
+  bool may_be_held = false;
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;
@@ -152,6 +158,7 @@ struct replica_answer {
   /// given, object, outline, digest: set by a replica that recovers from a crash of its machine, to its id if it can
   /// stay the session's sole source, and else to 0. Since version 31.
   std::optional<replica_id> sole_source{};
+  uint64_t hot_key = 0; ///< ran: the hash of a contended key, or 0. Since version 31.
 
   /// progress: the time of a probe after which the request had still not taken effect, and work went on. 0: none.
   std::chrono::nanoseconds probed_at() const { return std::chrono::nanoseconds{time}; }

@@ -17,6 +17,7 @@
 //             pause  varint milliseconds, since version 17
 //             probe  u64 client | varint number | varint time, since version 26
 //             piece  bytes data, since version 28
+//             round_read  bytes part, since version 31
 //   answer    kind | varint request | u64 sole source, if the kind says so, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
 //             written varint time | varint lead of the clock, if the kind says so
@@ -24,6 +25,7 @@
 //             digest  u64 digest | u64 clock, if the kind says so
 //             refused status | u64 time | bytes reason
 //             ran     varint time | unless it is 0, varint term and varint index | bytes reply
+//                     | u64 hot key, if the kind says so
 //             progress  varint time, since version 26
 //             piece   bytes data, since version 28
 //
@@ -58,8 +60,10 @@ constexpr uint8_t flag_crossed = 0x10;  // ran
 constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
 constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_in_order = 0x10; // apply, since version 31
+constexpr uint8_t flag_holdable = 0x20; // apply, since version 31
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 constexpr uint8_t flag_lead = 0x20;     // written, since version 31
+constexpr uint8_t flag_hot_key = 0x20;  // ran, since version 31
 constexpr uint8_t flag_source = 0x10;   // given, object, outline, digest, since version 31
 
 constexpr bool reads(replica_op::kind what) {
@@ -79,7 +83,8 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
   using kind = replica_answer::kind;
   uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
   uint8_t of_refusals = version >= first_with_awaited_replies ? flag_not_run : 0;
-  uint8_t of_replies = version >= first_with_transactions ? flag_crossed : 0;
+  uint8_t of_replies =
+      (version >= first_with_transactions ? flag_crossed : 0) | (version >= first_with_lock_modes ? flag_hot_key : 0);
   return what == kind::given                             ? flag_durable | of_writes
          : what == kind::written                         ? of_writes
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
@@ -117,9 +122,9 @@ errc status_for(uint16_t version, const replica_answer& x) {
 
 void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
-  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order, bucket,
-               partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link,
-               after, settled_below, sole_source] = x;
+  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order,
+               may_be_held, bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at,
+               past, from, link, after, settled_below, sole_source] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
   const auto with_clock = by_clock && version >= first_with_witnesses;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
@@ -128,9 +133,10 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     flags = (flags & flag_fallback) | (takes_pieces && version >= first_with_copy_windows ? flag_pieces : 0);
   const auto selects = what == kind::get && !data.empty() && version >= first_with_convergent_types;
   const auto in_order = what == kind::apply && only_in_order && version >= first_with_ordered_fills;
+  const auto holdable = what == kind::apply && may_be_held && version >= first_with_sites;
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what)) | (selects ? flag_selects : 0) |
-                              (in_order ? flag_in_order : 0)));
+                              (in_order ? flag_in_order : 0) | (holdable ? flag_holdable : 0)));
   out.varint(request);
   out.varint(bucket);
   out.varint(partition);
@@ -170,7 +176,7 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.varint(time);
   } else if (what == kind::pause) {
     out.varint(ttl_ms);
-  } else if (what == kind::everywhere || what == kind::piece) {
+  } else if (what == kind::everywhere || what == kind::piece || what == kind::round_read) {
     out.bytes(data);
     if (with_context && what == kind::everywhere) {
       out.bytes(context);
@@ -192,10 +198,11 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
-               has_crossed, data, clock_lead, sole_source] = x;
+               has_crossed, data, clock_lead, sole_source, hot_key] = x;
   auto of_session =
       ((sole_source ? flag_source : 0) | (clock_lead != 0 ? flag_lead : 0)) & session_flags_of(what, version);
-  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0) |
+  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) |
+               (clock != 0 && what != kind::ran ? flag_clock : 0) | (hot_key != 0 ? flag_hot_key : 0) |
                (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session));
   out.varint(request);
@@ -238,6 +245,8 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
       out.varint(dot_counter);
     }
     out.bytes(data);
+    if ((flags & flags_of(what, version) & flag_hot_key) != 0)
+      out.u64(hot_key);
     break;
   }
 }
@@ -267,7 +276,8 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
                        version < first_with_pauses         ? kind::amend
                        : version < first_with_progress     ? kind::pause
                        : version < first_with_copy_windows ? kind::probe
-                                                           : kind::piece))
+                       : version < first_with_read_rounds  ? kind::piece
+                                                           : kind::round_read))
     return false;
   x.what = static_cast<kind>(what);
   auto selects = x.what == kind::get && version >= first_with_convergent_types && (head & flag_selects) != 0;
@@ -276,6 +286,9 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   x.only_in_order = x.what == kind::apply && version >= first_with_ordered_fills && (head & flag_in_order) != 0;
   if (x.only_in_order)
     head ^= flag_in_order;
+  x.may_be_held = x.what == kind::apply && version >= first_with_sites && (head & flag_holdable) != 0;
+  if (x.may_be_held)
+    head ^= flag_holdable;
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
     return false;
   x.takes_pieces = x.what == kind::run && (head & flag_pieces) != 0;
@@ -320,7 +333,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.time = in.varint();
   } else if (x.what == kind::pause) {
     x.ttl_ms = in.varint();
-  } else if (x.what == kind::everywhere || x.what == kind::piece) {
+  } else if (x.what == kind::everywhere || x.what == kind::piece || x.what == kind::round_read) {
     x.data = in.bytes();
     if (x.has_context) {
       x.context = in.bytes();
@@ -398,6 +411,8 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
       x.dot_counter = in.varint();
     }
     x.data = in.bytes();
+    if ((head & flag_hot_key) != 0 && (x.hot_key = in.u64()) == 0)
+      in.fail();
     break;
   }
   return in.ok();

@@ -1,5 +1,6 @@
 #include "apps/simulation/simulation.hpp"
 
+#include "apps/simulation/checkers/busy_partition.hpp"
 #include "apps/simulation/checkers/checkers.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
 #include "apps/simulation/checkers/crdt_promises.hpp"
@@ -19,7 +20,9 @@
 #include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
+#include "apps/simulation/workloads/round_clients.hpp"
 #include "apps/simulation/workloads/scrubs.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/workloads/strong_clients.hpp"
 #include "apps/simulation/workloads/transaction_clients.hpp"
 #include "apps/simulation/workloads/workload.hpp"
@@ -63,6 +66,7 @@ public:
     strong_clients_.start();
     listings_.start();
     locks_.start();
+    rounds_.start();
     transactions_.start();
     fields_.start(options_.duration);
     collections_.start(options_.duration);
@@ -93,6 +97,7 @@ public:
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
+    rounds_.stop();
     transactions_.stop();
     fields_.stop();
     collections_.stop();
@@ -140,6 +145,9 @@ public:
       lose_last_copies();
     else if (world_.violations().empty() && options_.faults.count(fault_kind::slow) > 0)
       serve_beside_slow_node();
+    else if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
+             options_.seed % 3 == 0 && settling_.partitions_recover())
+      check_beside_busy_partition(world_, seeds_.split());
   }
 
   run_result result() {
@@ -323,6 +331,7 @@ private:
         strong_clients_.steps(), [this](size_t n) { return world_.cluster().nodes[n].name; }, out);
     transactions_.check(faults_.log(), out);
     collections_.check(faults_.log(), out);
+    rounds_.check(faults_.log(), out);
   }
 
   /// Of which no member knows.
@@ -355,6 +364,7 @@ private:
                                     sim_time{seconds{12}} / std::max<size_t>(options_.clients, 1)};
   crdt_clients crdt_clients_{world_, history_, seeds_.split(), client_options()};
   site_clients site_clients_{world_, history_, random_stream{options_.seed * 13}, client_options()};
+  round_clients rounds_{world_, random_stream{options_.seed * 29}};
   time_watch times_{world_};
   run_checks checks_{world_, history_, faults_};
   settling settling_{world_, faults_, checks_};

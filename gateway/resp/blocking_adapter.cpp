@@ -2,6 +2,7 @@
 
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
+#include "protocol/message_version.hpp"
 
 #include <spdlog/logger.h>
 
@@ -26,6 +27,11 @@ std::chrono::nanoseconds blocking_adapter::now() const { return std::chrono::mic
 void blocking_adapter::run(client_socket& socket, uint64_t id, blocking_request request) {
   by_id_[id] = &socket;
   ids_[&socket] = id;
+  if (!hot_keys_.empty()) {
+    protocol::strong::request what{{request.command}, false, {}};
+    if (const auto* key = hot_keys_.choose(what, now()))
+      request.where = place_of(request.where, *key);
+  }
   clients_.run(id, request.where, std::move(request.command), now());
 }
 
@@ -62,6 +68,8 @@ void blocking_adapter::start_put_backs(std::vector<std::pair<vnode_id, commands:
 
 void blocking_adapter::on_reply(client_reply&& reply) {
   auto request = static_cast<uint32_t>(reply.id >> 32);
+  if (reply.hot_key != 0)
+    hot_keys_.add(reply.hot_key, now());
   if (reply.status != errc::ok)
     clients_.on_reply(request, unexpected{reply.to_failure()}, now());
   else
@@ -101,6 +109,8 @@ vnode_id blocking_adapter::place_of(vnode_id home, std::string_view key) {
   const auto* bucket = home_.env().view().find_bucket(home.bucket);
   return bucket != nullptr ? vnode_id{home.bucket, bucket->partition_of(key, home_.env().opts().partitions)} : home;
 }
+
+bool blocking_adapter::can_cancel_many() { return home_.env().facts().all_speak(first_with_lock_modes); }
 
 void blocking_adapter::lost(vnode_id where, const std::string& why) {
   home_.env().opts().log->error(

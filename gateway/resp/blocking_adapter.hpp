@@ -6,6 +6,7 @@
 #include "gateway/client/request_port.hpp"
 #include "gateway/resp/timer.hpp"
 #include "protocol/modes/strong/blocking/blocked_clients.hpp"
+#include "protocol/modes/strong/transactions/hot_keys.hpp"
 
 #include <unordered_map>
 
@@ -39,6 +40,7 @@ private:
   void send(uint32_t request, protocol::strong::blocked_clients::outgoing what) override;
   bool has_left(uint64_t client) override;
   vnode_id place_of(vnode_id home, std::string_view key) override;
+  bool can_cancel_many() override;
   void blocked(uint64_t client) override;
   void end(uint64_t client, result<commands::reply> outcome) override;
   void end_encoded(uint64_t client, std::string_view encoded) override;
@@ -50,6 +52,7 @@ private:
 
   worker& home_;
   protocol::strong::blocked_clients clients_;
+  protocol::strong::hot_keys hot_keys_; // A blocked client keeps its home, so the coordinator cannot choose it.
   std::unordered_map<uint64_t, client_socket*> by_id_;
   std::unordered_map<client_socket*, uint64_t> ids_;
   std::shared_ptr<void> hold_; // While there are push-backs.

@@ -76,6 +76,7 @@ struct partition_tally {
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
   uint64_t transactions = 0;      ///< Requests that began an attempt across partitions.
   uint64_t restarts = 0;          ///< Further attempts of those requests.
+  uint64_t grouped = 0;           ///< Requests that ran in the attempt of another one.
   uint64_t lock_waits = 0;        ///< How often a request or an attempt had to wait for a lock.
   by_format<bool> wants_format{}; ///< A request waits until the cluster has agreed on the format.
   std::string damage{};           ///< The last finding of a check against the counts, for the operator.
@@ -89,6 +90,11 @@ struct replica_parts {
   }
   commands::collection_support support_of(stored_format::id format) const {
     return settings.formats != nullptr ? settings.formats->at(format).support : commands::collection_support::enabled;
+  }
+  /// True if every member has been seen with first_with_lock_modes. A downgrade can make it false again.
+  bool members_know_lock_modes() const {
+    static_assert(stored_formats[stored_format::periods].first_version == first_with_lock_modes);
+    return support_of(stored_format::periods) != commands::collection_support::refused;
   }
   /// The options of the next request, whose random choices differ from those of the last.
   commands::keyspace_options next_options() {

@@ -7,6 +7,8 @@
 
 #include "base/pause_point.hpp"
 
+#include <algorithm>
+
 namespace crema::protocol::strong {
 
 namespace {
@@ -124,6 +126,10 @@ remote_waiter get_waiter(payload_reader& in) {
   return x;
 }
 
+partition_changes get_limits(payload_reader& in) {
+  return {in.varint(), in.flag(), in.flag(), in.up_to(commands::free_space::none)};
+}
+
 /// A buffer that grew by itself would be copied without a pause.
 size_t estimated_bytes_of(const partition_changes& x) {
   constexpr size_t framing_bytes = 24;
@@ -147,8 +153,8 @@ std::string encode(const record_query& x) {
   out.put(x.keys);
   out.put(x.pages);
   out.put(x.commands);
-  if (x.waiter)
-    put_waiter(out, *x.waiter);
+  for (const auto& waiter : x.waiters)
+    put_waiter(out, waiter);
   return bytes;
 }
 
@@ -158,8 +164,8 @@ std::optional<record_query> decode_record_query(std::string_view bytes) {
   in.get(x.keys);
   in.get(x.pages);
   in.get(x.commands);
-  if (in.left() > 0)
-    x.waiter = get_waiter(in);
+  while (in.ok() && in.left() > 0)
+    x.waiters.push_back(get_waiter(in));
   for (const auto& args : x.commands)
     if (args.empty())
       in.fail();
@@ -174,7 +180,10 @@ std::string encode(const record_answer& x) {
   out.put(x.replies);
   out.flag(x.has_older_offer);
   out.varint(x.next_order);
-  out.put(x.generation);
+  if (x.generations.empty())
+    out.put(std::string{});
+  for (const auto& generation : x.generations)
+    out.put(generation);
   return bytes;
 }
 
@@ -186,7 +195,9 @@ std::optional<record_answer> decode_record_answer(std::string_view bytes) {
   in.get(x.replies);
   x.has_older_offer = in.flag();
   x.next_order = in.varint();
-  in.get(x.generation);
+  do
+    in.get(x.generations.emplace_back());
+  while (in.ok() && in.left() > 0);
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
@@ -210,7 +221,7 @@ std::string encode(partition_changes x) {
 
 std::optional<partition_changes> decode_partition_changes(std::string_view bytes, bool only_limits) {
   payload_reader in{bytes};
-  partition_changes x{in.varint(), in.flag(), in.flag(), in.up_to(commands::free_space::none)};
+  auto x = get_limits(in);
   in.only_checks = only_limits;
   std::optional<entry> skipped;
   for (auto count = in.varint(); count > 0 && in.ok(); --count) {
@@ -221,6 +232,22 @@ std::optional<partition_changes> decode_partition_changes(std::string_view bytes
   in.get(x.garbage);
   in.get(x.events);
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
+}
+
+std::vector<std::string_view> changed_keys_in(std::string_view bytes) {
+  payload_reader in{bytes};
+  in.only_checks = true;
+  get_limits(in);
+  std::vector<std::string_view> keys;
+  std::optional<entry> skipped;
+  for (auto count = in.varint(); count > 0 && in.ok(); --count) {
+    pause_point();
+    keys.push_back(in.bytes());
+    in.get(skipped);
+  }
+  if (!std::is_sorted(keys.begin(), keys.end()))
+    std::sort(keys.begin(), keys.end());
+  return keys;
 }
 
 } // namespace crema::protocol::strong
