@@ -7,6 +7,7 @@
 #include "protocol/health/stop_check.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/ring/cluster_clients.hpp"
+#include "protocol/ring/copysets.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/sizes/uneven_load.hpp"
@@ -139,6 +140,9 @@ void add_cluster_sizes(nlohmann::json& status, const node_env& env, const protoc
   auto by_owner = protocol::has_slots_by_owner(ring.settings, env.config.slots_by_owner);
   if (auto notes = protocol::uneven_load(ring, sizes, by_owner); !notes.empty())
     status["uneven_load"] = std::move(notes);
+  if (by_owner && protocol::lacks_copysets(ring))
+    status["placement"] =
+        "each node replicates to many peers, which costs throughput: `crema ctl plan rebalance` forms copysets";
 }
 
 nlohmann::json status_json(node_self self) {

@@ -2,6 +2,7 @@
 // nodes of all releases must compute the same first table from the configuration file.
 #include "actors/ring_manager/ring_manager_state.hpp"
 #include "protocol/ring/cluster_clients.hpp"
+#include "protocol/ring/copysets.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
@@ -28,7 +29,6 @@ bool wants_copysets(const ring_manager_state& st) {
 }
 
 void propose_first_copysets(ring_manager_self self) {
-  constexpr uint64_t bytes_max = uint64_t{16} << 20; // An operator decides whether more data should move.
   auto& st = self->state;
   if (st.first_copysets && !has_first_table_to_divide(st.ring()))
     st.first_copysets.reset();
@@ -44,7 +44,7 @@ void propose_first_copysets(ring_manager_self self) {
     bytes += size;
   auto planned = protocol::plan_topology(st.ring(), {protocol::rebalance{}}, facts);
   auto* plan = std::get_if<protocol::topology_plan>(&planned);
-  if (plan == nullptr || bytes > bytes_max)
+  if (plan == nullptr || bytes > protocol::young_cluster_bytes_max)
     return st.first_copysets.reset();
   if (not_proposable(plan->after, false).empty())
     propose(self, std::move(plan->after), {nullptr, "the first copysets"});

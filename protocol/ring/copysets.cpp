@@ -64,4 +64,17 @@ size_t sharing_pairs(const ring_table& table) {
   return pairs.size();
 }
 
+bool has_fewer_peers(const ring_table& with_copysets, const ring_table& other) {
+  return 4 * sharing_pairs(with_copysets) < 3 * sharing_pairs(other);
+}
+
+bool lacks_copysets(const ring& now) {
+  constexpr uint32_t partitions_max = 1024;
+  auto width = now.owners.front().size();
+  return now.members.size() >= 2 * width && !now.job && now.groups.empty() && now.partitions() <= partitions_max &&
+         std::all_of(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }) &&
+         std::any_of(now.buckets.begin(), now.buckets.end(), [](const bucket& b) { return !b.in_one_partition; }) &&
+         has_fewer_peers(claim_copysets(now.owners, now.members, static_cast<uint32_t>(width)), now.owners);
+}
+
 } // namespace crema::protocol

@@ -6,6 +6,9 @@
 
 namespace crema::protocol {
 
+/// A young cluster with more data than this forms copysets only at the request of an operator.
+constexpr uint64_t young_cluster_bytes_max = uint64_t{16} << 20;
+
 /// Divides the members into sets of `owners_per_partition`, of which the last also takes the remainder, and gives each
 /// partition to one set. A partition keeps its first owner unless the balance forbids it.
 ///
@@ -16,5 +19,9 @@ ring_table claim_copysets(const ring_table& old, const std::vector<member>& memb
 
 /// The number of pairs of members that share a partition.
 size_t sharing_pairs(const ring_table& table);
+/// True if the table with copysets has over a quarter fewer such pairs, which is worth a move.
+bool has_fewer_peers(const ring_table& with_copysets, const ring_table& other);
+/// True if a ring at rest would gain from copysets. False above 1,024 partitions, where finding out takes too long.
+bool lacks_copysets(const ring& now);
 
 } // namespace crema::protocol

@@ -17,8 +17,9 @@ constexpr double tolerated_gap = 0.1;
 
 class byte_balance {
 public:
-  byte_balance(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes)
-      : table_(std::move(next)), has_groups_(!draft.groups.empty()), partitions_(table_.size()) {
+  byte_balance(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes,
+               bool has_copysets)
+      : table_(std::move(next)), trades_rows_(has_copysets || !draft.groups.empty()), partitions_(table_.size()) {
     for (size_t p = 0; p < table_.size(); ++p)
       partitions_[p].by_position.resize(draft.members.size());
     for (const auto& b : places_of(now, draft.buckets))
@@ -132,7 +133,7 @@ private:
   }
 
   bool keeps_spread(size_t p, const trade& x) const {
-    return has_groups_ ||
+    return trades_rows_ ||
            (crowding_of(x.ours) == crowding_of(table_[p]) && crowding_of(x.theirs) == crowding_of(table_[x.partner]));
   }
 
@@ -140,11 +141,11 @@ private:
     auto best_cost = -1e-6 * mean_ * size_of(p); // Rounding errors are no gain.
     trade best, x;
     for (auto partner : partners)
-      for (size_t i = 0; partner != p && i < (has_groups_ ? 1 : table_[p].size()); ++i) {
+      for (size_t i = 0; partner != p && i < (trades_rows_ ? 1 : table_[p].size()); ++i) {
         x.partner = partner;
-        x.ours = table_[has_groups_ ? partner : p];
-        x.theirs = table_[has_groups_ ? p : partner];
-        if (!has_groups_ && !exchange_owners(x, i))
+        x.ours = table_[trades_rows_ ? partner : p];
+        x.theirs = table_[trades_rows_ ? p : partner];
+        if (!trades_rows_ && !exchange_owners(x, i))
           continue;
         auto cost = apply(p, x);
         apply(p, x);
@@ -160,7 +161,7 @@ private:
   }
 
   ring_table table_;
-  bool has_groups_;
+  bool trades_rows_;
   std::vector<partition_bytes> partitions_;
   std::map<node_id, disk> disks_;
   double mean_ = 0; // Bytes per unit of weight.
@@ -168,8 +169,9 @@ private:
 
 } // namespace
 
-ring_table balance_bytes(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes) {
-  return byte_balance{now, std::move(next), draft, bytes}.run();
+ring_table balance_bytes(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes,
+                         bool has_copysets) {
+  return byte_balance{now, std::move(next), draft, bytes, has_copysets}.run();
 }
 
 } // namespace crema::protocol

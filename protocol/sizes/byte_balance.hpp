@@ -18,6 +18,8 @@ namespace crema::protocol {
 /// Makes the trades that lower the sum of the members' squared bytes per weight. A trade that needs a further copy must
 /// narrow a gap between two members by more than a tenth of the mean, so small differences move nothing.
 /// @param next the table that claim() has dealt to the staying members of `draft`.
-ring_table balance_bytes(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes);
+/// @param has_copysets whole rows are traded, as with groups.
+ring_table balance_bytes(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes,
+                         bool has_copysets = false);
 
 } // namespace crema::protocol

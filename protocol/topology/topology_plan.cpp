@@ -7,6 +7,7 @@
 #include "protocol/sizes/byte_balance.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
+#include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_moves.hpp"
 
 #include <algorithm>
@@ -56,8 +57,8 @@ size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
   }));
 }
 
-/// The table with copysets, if a plan should take it instead of `next`. Joins take it if it copies no more data. A
-/// rebalance that has nothing else to do takes it at any cost.
+/// The table with copysets, if a plan should take it instead of `next`. Joins take it if it copies no more data, or
+/// in a young cluster of `crema serve`. A rebalance that has nothing else to do takes it at any cost.
 std::optional<ring_table> better_with_copysets(const ring& now, const ring_table& running, const ring_table& next,
                                                const std::vector<topology_change>& changes, const topology_draft& draft,
                                                const bytes_by_vnode& bytes) {
@@ -66,15 +67,17 @@ std::optional<ring_table> better_with_copysets(const ring& now, const ring_table
       std::all_of(changes.begin(), changes.end(), [](const auto& x) { return std::holds_alternative<join_node>(x); });
   if (!(is_requested || only_joins) || !draft.groups.empty() || partitions_in_use(now).size() < now.partitions())
     return std::nullopt;
-  auto table = balance_bytes(now, claim_copysets(running, draft.staying(), draft.owners_per_partition), draft, bytes);
+  auto table =
+      balance_bytes(now, claim_copysets(running, draft.staying(), draft.owners_per_partition), draft, bytes, true);
   auto cost_of = [&](const ring_table& x) {
     auto made = copies_to_make(now.owners, x, places_of(now, draft.buckets));
     return now.joint() ? beyond(made, now) : made.size();
   };
-  auto is_empty =
-      !bytes.empty() && std::all_of(bytes.begin(), bytes.end(), [](const auto& x) { return x.second == 0; });
-  auto saves_a_quarter = 4 * sharing_pairs(table) < 3 * sharing_pairs(next);
-  if (saves_a_quarter && (is_requested || is_empty || cost_of(table) <= cost_of(next)))
+  uint64_t total = 0;
+  for (const auto& [vnode, size] : bytes)
+    total += size;
+  auto is_young = !bytes.empty() && total <= (is_served(now) ? young_cluster_bytes_max : 0);
+  if (has_fewer_peers(table, next) && (is_requested || is_young || cost_of(table) <= cost_of(next)))
     return table;
   return std::nullopt;
 }

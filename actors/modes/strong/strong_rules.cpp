@@ -290,7 +290,8 @@ void strong_rules::on_written() {
 
 bool strong_rules::wants_disk() const {
   auto until = sync_pace_.waits_until();
-  return has_unsynced() && (!until || context_.env().own_time() >= *until);
+  const auto& env = context_.env(); // A node that stops may not flush again.
+  return has_unsynced() && (!until || env.own_time() >= *until || env.shared->leases.leaves(env.self));
 }
 
 bool strong_rules::has_unsynced() const {

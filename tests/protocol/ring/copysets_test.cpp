@@ -59,10 +59,14 @@ TEST(Copysets, FormWhenJoinsCopyNoMoreData) {
 
 TEST(Copysets, FormInOneRebalanceIfTheyAreWanted) {
   auto life = cluster_of(12, 1000);
+  for (auto& [vnode, bytes] : life.given.bytes)
+    bytes = 1'000'000 + bytes * vnode.partition;
+  EXPECT_TRUE(lacks_copysets(life.now));
   EXPECT_NE(why_refused(plan_topology(life.now, {rebalance{}}, {})), "");
   auto after = allowed(
       settle_change(allowed(complete_change(allowed(plan_topology(life.now, {rebalance{}}, life.given)).after))));
   EXPECT_EQ(sharing_pairs(after.owners), 12U);
+  EXPECT_FALSE(lacks_copysets(after));
   EXPECT_NE(why_refused(plan_topology(after, {rebalance{}}, life.given)), "");
 }
 
