@@ -385,9 +385,9 @@ void request_table::pass_hedges(std::deque<due>& queue, bool soon) {
     auto found = pending_.find(id);
     if (found == pending_.end() || !found->second->started || found->second->answered)
       continue;
-    // If everything is slow, asking more of it helps nobody.
-    auto calm = active_bytes_ <= active_bytes_max() / 2 && waiting_.empty();
     auto& x = *found->second;
+    // If everything is slow, asking more of it helps nobody. One large read is no sign of that.
+    auto calm = active_bytes_ - x.weight <= active_bytes_max() / 2 && waiting_.empty();
     if (!x.has_primary() && (x.writing() || !calm)) {
       if (!x.writing()) // The load may be a short burst.
         hedge_later(x, now, false);
