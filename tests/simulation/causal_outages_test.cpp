@@ -223,6 +223,25 @@ TEST(CausalOutages, ASiteServesItsSessionsHoweverBrieflyTheLinkReturns) {
   }
 }
 
+TEST(CausalOutages, SitesThatHoldEachOtherBackFetchFromEverySource) {
+  auto o = outage_world::with(conflict_rule::lww, false);
+  for (auto& node : o.cluster.nodes)
+    node.zone = node.name;
+  o.cluster.buckets[0].set({3, 1, 1, {1, false, false}});
+  outage_world w{std::move(o)};
+  w.isolate(0);
+  w.isolate(1);
+  for (size_t node = 0; node < 3; ++node) {
+    session author;
+    EXPECT_EQ(w.put(author, node, "{tag}" + std::to_string(node)), errc::ok);
+  }
+  w.run(seconds{15});
+  w.heal_all();
+  w.run(seconds{15});
+  for (size_t node = 0; node < 3; ++node)
+    EXPECT_EQ(keys_of(w, node), 3U);
+}
+
 TEST(CausalOutages, TokensStaySmallInACutAndWorkAtTheOtherSiteAfterIt) {
   two_sites w{conflict_rule::lww};
   session author;
