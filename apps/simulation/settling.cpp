@@ -132,6 +132,11 @@ sim_time settling::until_times_have_passed() const {
   timestamp newest = 0;
   for (const auto& [id, write] : world_.writes())
     newest = std::max(newest, protocol::newest_time(write.delta));
+  // A convergent write takes its deadline from the coordinator, whose time may be ahead of the dot source's.
+  auto e = checks_.evidence_now();
+  for (const auto& op : e.operations.operations())
+    if (!op.is_read() && op.result != outcome::not_done && e.bucket(op.request.bucket).is_convergent())
+      newest = std::max(newest, from_micros(op.wall_invoked * 1000));
   auto now = world_.wall_ms(0) * 1000;
   return std::chrono::microseconds{std::max(now, to_micros(newest)) - now};
 }
