@@ -18,16 +18,32 @@ wait_queues::poller& wait_queues::poller_of(uint64_t id, node_id node, lease_ins
 }
 
 /// An attempt waits for the youngest older offer only. When that one closes, it is checked again.
+/// New clients wait for the key instead, or thousands of them would be checked each time that an offer is passed on.
 bool wait_queues::has_to_wait(const wait_ticket& ticket, const arguments& args, request_id attempt) {
   const auto* command = offers_.empty() ? nullptr : commands::data_commands().find_for(args);
   if (command == nullptr || !command->accepts(args.size()))
     return false;
   std::optional<wait_ticket> ahead;
-  command->for_each_key(args,
-                        [&](size_t i, unsigned /*use*/) { ahead = std::max(ahead, older_offer(ticket, args[i])); });
+  size_t key = 0;
+  command->for_each_key(args, [&](size_t i, unsigned /*use*/) {
+    if (auto older = older_offer(ticket, args[i]); ahead < older) {
+      ahead = older;
+      key = i;
+    }
+  });
   if (ahead)
-    waiters_.at(*ahead).behind.push_back(attempt);
+    (ticket.order == wait_ticket::newcomer ? newcomers_[args[key]] : waiters_.at(*ahead).behind).push_back(attempt);
   return ahead.has_value();
+}
+
+std::vector<request_id> wait_queues::take_released() {
+  for (; !closed_.empty(); closed_.erase(closed_.begin()))
+    if (const auto& key = *closed_.begin(); !older_offer({}, key)) {
+      const auto& attempts = newcomers_.at(key);
+      released_.insert(released_.end(), attempts.begin(), attempts.end());
+      newcomers_.erase(key);
+    }
+  return std::exchange(released_, {});
 }
 
 std::optional<wait_ticket> wait_queues::older_offer(const wait_ticket& ticket, const std::string& key) const {
@@ -88,6 +104,8 @@ void wait_queues::close_offer(const wait_ticket& ticket, waiter& x) {
   for (const auto& key : x.wait.keys) {
     queues_.at(key).offered.erase(ticket);
     claimed_.insert(key);
+    if (newcomers_.count(key) > 0)
+      closed_.insert(key);
     if (!planted(bug::declined_offer_dropped)) // The element may still be there.
       changed_.insert(key);
   }

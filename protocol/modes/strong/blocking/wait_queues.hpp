@@ -60,7 +60,7 @@ public:
   }
   /// An order behind that of every waiter, also of those that got theirs from another partition.
   uint64_t next_order();
-  std::vector<request_id> take_released() { return std::exchange(released_, {}); }
+  std::vector<request_id> take_released();
   /// An attempt has found nothing. The client keeps its place, or gets one.
   wait_registration enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait, node_id node,
                           lease_instant now);
@@ -139,6 +139,8 @@ private:
   std::set<std::string> claimed_; // The keys of the offers that were closed since the last make_offers().
   std::deque<std::pair<lease_instant, wait_ticket>> offers_; // In the order in which they were made; some are closed.
   std::vector<request_id> released_;
+  std::map<std::string, std::vector<request_id>> newcomers_; // These attempts wait until their key has no offer.
+  std::set<std::string> closed_;                             // The keys of newcomers_ for which an offer has closed.
   std::vector<held_reply> holds_;
   std::vector<answer> answers_;
 };

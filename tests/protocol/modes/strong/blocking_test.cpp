@@ -208,6 +208,20 @@ TEST_F(BlockedClients, ThatHaveLeftTakeNoElement) {
   }
 }
 
+TEST_F(BlockedClients, ThatAreNewStayAsideWhileAnOfferIsPassedOn) {
+  block(a, 1, {"blpop", "q", "0"});
+  block(a, 2, {"blpop", "q", "0"});
+  a.is_cut_off = true;
+  write({"rpush", "q", "job"});
+  block(b, 3, {"blpop", "q", "0"});
+  for (uint64_t client = 1; client <= 2; ++client) {
+    request_budget budget;
+    auto cancel = decode_request(encode_wait_order({wait_order::kind::cancel, {0, 1, client}})).value();
+    EXPECT_FALSE(x.leading()->try_run({{}, {2, client}, cancel}, now_ms, now, budget));
+    EXPECT_EQ(x.leading()->take_released().size(), client - 1);
+  }
+}
+
 TEST_F(BlockedClients, TimeOutOnlyWhileNoAttemptIsOpen) {
   block(a, 1, {"blpop", "q", "0.3"});
   block(b, 2, {"blpop", "none", "0.3"});
