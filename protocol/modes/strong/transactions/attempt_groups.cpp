@@ -108,13 +108,14 @@ uint64_t attempt_groups::narrow(request_id leader, const key_hashes& changed, co
   auto* own = line_of(leader);
   if (own == nullptr)
     return 0;
+  auto is_changed = [&](uint64_t key) { return std::binary_search(changed.begin(), changed.end(), key); };
   std::map<uint64_t, size_t> writers;
   for (const auto& member : own->group)
     for (auto key : member.keys)
-      if (std::binary_search(changed.begin(), changed.end(), key))
+      if (is_changed(key))
         ++writers[key];
   drop_claims(*own);
-  split_off(*own, changed);
+  split_off(*own, [&](const candidate& x) { return std::any_of(x.keys.begin(), x.keys.end(), is_changed); });
   uint64_t hottest = 0;
   std::pair<bool, size_t> highest{false, 1};
   for (auto [key, count] : writers) {
@@ -127,11 +128,10 @@ uint64_t attempt_groups::narrow(request_id leader, const key_hashes& changed, co
   return hottest;
 }
 
-void attempt_groups::split_off(line& x, const key_hashes& changed) {
-  auto is_changed = [&](uint64_t key) { return std::binary_search(changed.begin(), changed.end(), key); };
+void attempt_groups::split_off(line& x, const std::function<bool(const candidate&)>& stays) {
   std::list<candidate> others;
   for (auto next = x.waiting.begin(); next != x.waiting.end();)
-    if (auto one = next++; std::none_of(one->keys.begin(), one->keys.end(), is_changed))
+    if (auto one = next++; !stays(*one))
       others.splice(others.end(), x.waiting, one);
   if (others.empty())
     return;
@@ -157,6 +157,26 @@ void attempt_groups::finish(request_id leader, std::optional<position> entry) {
     pauses_[own->number] = {*entry, expected};
   else
     form(*own);
+}
+
+bool attempt_groups::isolate(request_id leader, const std::function<bool(request_id)>& is_stalled) {
+  auto* own = line_of(leader);
+  if (own == nullptr)
+    return true;
+  auto members = own->group.size();
+  auto stays = [&](const candidate& x) { return is_stalled(x.id); };
+  auto stalled = static_cast<size_t>(std::count_if(own->group.begin(), own->group.end(), stays));
+  if (stalled == 0) {
+    disband(leader);
+    return members == 1;
+  }
+  if (stalled < members)
+    own->ungroup();
+  drop_claims(*own);
+  split_off(*own, stays);
+  if (stalled < members)
+    form(*own);
+  return stalled == members;
 }
 
 void attempt_groups::disband(request_id leader) {

@@ -58,6 +58,9 @@ public:
   uint64_t narrow(request_id leader, const key_hashes& changed, const key_hashes& yielded);
   /// Removes the group, whose requests have their outcomes. @param entry has its changes, if there are any.
   void finish(request_id leader, std::optional<position> entry);
+  /// Moves the requests that need no stalled partition to a new line, which also takes new requests. The line is
+  /// disbanded if no member is known to need that partition. @returns false if that has ended a group of several.
+  bool isolate(request_id leader, const std::function<bool(request_id)>& is_stalled);
   /// Removes the line, and releases all its requests.
   void disband(request_id leader);
 
@@ -88,7 +91,7 @@ private:
 
   line* line_of(request_id id);
   line& open_line(uint64_t kind, size_t size_max);
-  void split_off(line& x, const key_hashes& changed);
+  void split_off(line& x, const std::function<bool(const candidate&)>& stays);
   void claim(line& x, uint64_t key);
   void drop_claims(line& x);
   /// Releases the leader, or removes an empty line.

@@ -309,7 +309,7 @@ void home_attempts::on_answer(const transaction_message& m) {
   if (&state != running_ && attempt.is_ready())
     released_.push_back(state.id);
   if (m.busy && m.busy != home().partition)
-    disband(state);
+    on_withdrawal(state.id, *m.busy);
 }
 
 std::optional<execution::outcome> home_attempts::decide(request_state& state, const turn& x) {

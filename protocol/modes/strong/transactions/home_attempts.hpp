@@ -64,7 +64,7 @@ public:
   bool give_up_if(const std::function<bool(request_id)>& has_ended);
   void on_answer(const transaction_message& m);
   void on_tick() { ++suspended_ticks_; }
-  /// Disbands the lines that wait for a silent partition, which most of their requests may not need.
+  /// Disbands the lines that keep waiting for a silent partition, because one key of one member may be the cause.
   void disband_stalled(lease_instant now);
   void on_committed(position committed, lease_instant now) { groups_.on_committed(committed, now); }
   const attempt_groups& groups() const { return groups_; }
@@ -117,6 +117,7 @@ private:
     unsigned courtesies = 0; // How often it has made way for an older blocked client.
     std::vector<std::shared_ptr<const request_copy>> followers{};
     attempt_groups::key_hashes yielded{}; // The keys of its last yield.
+    std::optional<lease_instant> silent_since{};
   };
 
   std::optional<execution::outcome> refusal_during_upgrade(const turn& x);
@@ -126,7 +127,7 @@ private:
   void end_attempt(request_id id);
   // These two may destroy the state.
   void limit_group(request_id leader, size_t members);
-  void disband(const request_state& state);
+  void on_withdrawal(request_id leader, partition_id stalled);
   void restart(request_state& state);
   /// These two return false if the state has been destroyed.
   bool gather(request_state& state, const turn& x);

@@ -64,16 +64,26 @@ void home_attempts::limit_group(request_id leader, size_t members) {
   groups_.limit(leader, members);
 }
 
-void home_attempts::disband(const request_state& state) {
-  groups_.disband(state.id);
-  if (!state.followers.empty())
-    end_attempt(state.id);
+void home_attempts::on_withdrawal(request_id leader, partition_id stalled) {
+  if (!groups_.isolate(leader, [&](request_id id) { return names_partition(copies_.at(id)->what, stalled, home()); }))
+    end_attempt(leader);
 }
 
+/// A partition also counts as silent during a slow commit. Single attempts would then make all commits slow.
 void home_attempts::disband_stalled(lease_instant now) {
-  for (auto next = requests_.begin(); next != requests_.end();)
-    if (const auto& state = (next++)->second; driver_.silent_for(state.attempt.id, now))
-      disband(state);
+  constexpr tunable_time silence_max{std::chrono::seconds{1}, 1, 500};
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    auto& state = (next++)->second;
+    auto since = std::exchange(state.silent_since, std::nullopt).value_or(now);
+    if (!driver_.silent_for(state.attempt.id, now))
+      continue;
+    state.silent_since = since;
+    if (now < since + silence_max())
+      continue;
+    groups_.disband(state.id);
+    if (!state.followers.empty())
+      end_attempt(state.id);
+  }
 }
 
 void home_attempts::release_leaders() {

@@ -44,6 +44,14 @@ bool names_other_partitions(const request& x, const partition_settings& home) {
   return found;
 }
 
+bool names_partition(const request& x, partition_id wanted, const partition_settings& home) {
+  auto found = false;
+  for (const auto& args : x.commands)
+    for_each_declared_key(
+        args, [&](const std::string& key, bool /*writes*/) { found = found || home.partition_of(key) == wanted; });
+  return found;
+}
+
 /// A blocking command counts only the keys that it waits for, so that no member takes what another one has moved.
 group_keys group_keys::of(const request& x) {
   using namespace commands;

@@ -8,6 +8,8 @@ namespace crema::protocol::strong {
 /// True if the request declares or watches a key of another partition.
 bool names_other_partitions(const request& x, const partition_settings& home);
 
+bool names_partition(const request& x, partition_id wanted, const partition_settings& home);
+
 /// The declared keys through which a request can meet others in a group (attempt_groups.hpp).
 struct group_keys {
   static constexpr size_t bytes_max = size_t{1} << 20;
