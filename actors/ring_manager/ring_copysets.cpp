@@ -3,7 +3,6 @@
 #include "actors/ring_manager/ring_manager_state.hpp"
 #include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/copysets.hpp"
-#include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
 
@@ -34,7 +33,7 @@ void propose_first_copysets(ring_manager_self self) {
     st.first_copysets.reset();
   if (!st.first_copysets || !st.is_idle() || !st.agreed->may_vote() || st.found_no_majority_just_now())
     return;
-  if (!wants_copysets(st) || protocol::deal_roles(st.ring()))
+  if (!wants_copysets(st))
     return st.first_copysets->reset();
   if (st.first_copysets->waited(st.now()) < turn(st) || !st.sizes->ensure_recent())
     return;
