@@ -52,7 +52,7 @@ TEST(StrongDeathTest, AnAttemptThatWaitsForALockCannotPrepare) {
   lock_table locks;
   lock_table::owner waiter{{}, {0, 1, 1}};
   locks.request(waiter, {{"key"}}, true);
-  EXPECT_DEATH(locks.prepare(waiter), "Assertion");
+  EXPECT_DEATH(locks.prepare(waiter, {}), "Assertion");
 }
 
 TEST_F(TrimmedLog, RefusesAnEntryThatIsNotTheNextOne) {
