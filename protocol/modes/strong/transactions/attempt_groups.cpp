@@ -193,7 +193,7 @@ void attempt_groups::disband(request_id leader) {
 
 /// The pause takes at most a third of the time that the last group has taken.
 void attempt_groups::on_committed(position committed, lease_instant now) {
-  constexpr std::chrono::milliseconds pause_max{10};
+  constexpr std::chrono::milliseconds pause_max{50};
   for (auto next = pauses_.begin(); next != pauses_.end();) {
     auto& own = lines_.at(next->first);
     auto& x = (next++)->second;
