@@ -34,7 +34,11 @@ uint64_t group_changes_max(const partition_budget& budget) {
 
 /// The leader's keyspace collects the pages and events of all members.
 std::optional<attempt_draft> attempt_execution::draft(const full_owners& full, bool is_over_budget, bool was_blocked) {
-  attempt_.pace.begin_run();
+  const auto& members = attempt_.members;
+  size_t command_count = 0;
+  for (const auto& x : members)
+    command_count += x.what.commands.size();
+  attempt_.pace.begin_run(command_count);
   std::function<bool()> goes_on = [this] { return attempt_.pace.take_step(); };
   auto options_of = [&](const member& x) {
     auto options = options_for(x.what, full, is_over_budget);
@@ -43,7 +47,6 @@ std::optional<attempt_draft> attempt_execution::draft(const full_owners& full, b
     options.script_goes_on = &goes_on;
     return options;
   };
-  const auto& members = attempt_.members;
   auto& keys = leader_keys_.emplace(static_cast<stored_keys&>(*this), wall().ms, options_of(members.front()));
   keys.was_blocked = was_blocked;
   try {

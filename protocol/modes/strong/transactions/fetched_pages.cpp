@@ -52,8 +52,7 @@ std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
     return names;
   const auto& family = families_[place->second.first];
   auto index = place->second.second, count = family.numbers.size();
-  constexpr size_t few_bytes = size_t{1} << 20;
-  auto wants_edges = asked_.size() == 1 && (index == 0 || index + 1 == count) && bytes_ < few_bytes;
+  auto wants_edges = asked_.size() == 1 && (index == 0 || index + 1 == count);
   ++guesses_; // An edit often needs a neighbour.
   for (size_t distance = 1; distance < count && guesses_ > 0; ++distance)
     for (auto i : {index + distance, index - distance}) { // An index before the first wraps around.
@@ -65,10 +64,17 @@ std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
         --guesses_;
       }
     }
-  // A script that works at one end of a queue usually does so in its other collections too, and each missing page would
-  // cost it another run. So the ends of the first few trees are fetched together, one level per round trip.
+  if (wants_edges)
+    add_edges(names);
+  return names;
+}
+
+/// A script that works at one end of a queue usually does so in its other collections too, and each missing page would
+/// cost it another run. So the ends are fetched together, one level per round trip.
+void fetched_pages::add_edges(std::vector<std::string>& names) {
+  constexpr size_t few_bytes = size_t{1} << 20;
   constexpr tunable<size_t> edge_families_max{32, 0, 4};
-  for (size_t i = 0; wants_edges && i < std::min(families_.size(), edge_families_max()); ++i) {
+  for (size_t i = 0; bytes_ < few_bytes && i < std::min(families_.size(), edge_families_max()); ++i) {
     auto other = families_[i]; // A copy, because use() adds families.
     if (other.numbers.empty())
       continue;
@@ -80,7 +86,6 @@ std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
         use(edge);
     }
   }
-  return names;
 }
 
 void fetched_pages::clear() {

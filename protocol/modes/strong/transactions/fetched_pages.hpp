@@ -19,6 +19,8 @@ public:
   const std::string* use(const std::string& name);
   /// The missing page, and then those to fetch with it. Pages that are on their way are left out.
   std::vector<std::string> to_fetch(const std::string& name);
+  /// Appends the next missing pages at both ends of the first few trees.
+  void add_edges(std::vector<std::string>& names);
   size_t bytes() const { return bytes_; }
   /// Frees the pages. Their keys are still locked, so they can be fetched again.
   void clear();

@@ -36,6 +36,14 @@ const std::string* fetched_records::page(const std::string& name) {
   return found;
 }
 
+void fetched_records::prefetch_edges() {
+  std::vector<std::string> names;
+  if (std::any_of(wanted_.begin(), wanted_.end(), [](const auto& x) { return !x.second.keys.empty(); }))
+    pages_.add_edges(names);
+  for (const auto& x : names)
+    wanted_[route_of(x)].pages.push_back(without_route(x));
+}
+
 const reply* fetched_records::reply_to(partition_id at, const arguments& command, bool locks_all) {
   auto [slot, is_new] = replies_.try_emplace({at, command});
   if (is_new) {

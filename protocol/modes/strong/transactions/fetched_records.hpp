@@ -31,6 +31,8 @@ public:
   const reply* reply_to(partition_id at, const arguments& command, bool locks_all = false);
   /// Asks for a key that no run has read yet. @param writes its lock is exclusive, and otherwise shared.
   void prefetch(const std::string& name, bool writes) { slot_of(name, true).is_written |= writes; }
+  /// Asks for the pages at the ends of collections, if missing keys cost a round trip anyway.
+  void prefetch_edges();
   void enter(partition_id at, remote_waiter waiter) { wanted_[at].waiters.push_back(std::move(waiter)); }
 
   void send();

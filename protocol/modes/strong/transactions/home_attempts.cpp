@@ -195,6 +195,8 @@ bool home_attempts::run(request_state& state, const turn& x) {
       attempt_execution{keys_, x.wall, x.budget, std::move(parts)}.draft(x.full, x.is_over_budget, is_woken(x.waiter));
   if (x.budget.duration() > long_run)
     state.pace.on_long_run();
+  if (!draft)
+    records->prefetch_edges();
   if (!draft || records != state.attempt.records)
     return true;
   if (auto members = draft->members_max) {

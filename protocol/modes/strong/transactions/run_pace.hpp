@@ -14,31 +14,34 @@ namespace crema::protocol::strong {
 
 class run_pace {
 public:
-  void begin_run() {
+  /// @param commands of the whole group.
+  void begin_run(size_t commands) {
     constexpr size_t waits_min = 16, reads_per_wait = 8;
     auto has_doubled = reads_ >= 2 * reads_before_;
     slow_runs_ += has_doubled ? 0 : 1;
     key_waits_left_ = has_doubled && guesses_ > waits_min ? 0 : waits_min + reads_ / reads_per_wait;
     reads_before_ = reads_;
+    further_commands_ = std::max<size_t>(commands, 1) - 1;
     reads_ = guesses_ = idle_steps_ = 0;
   }
   /// A run that took long is not repeated as often.
-  void on_long_run() { slow_runs_ += slow_runs_max() / 2; }
+  void on_long_run() { slow_runs_ += slow_runs_allowed() / 2; }
   void on_read(size_t count = 1) { reads_ += is_guessing() ? 0 : count; }
 
   bool is_guessing() const { return guesses_ > 0; }
-  bool may_wait() const { return !is_guessing() && slow_runs_ >= slow_runs_max(); }
+  bool may_wait() const { return !is_guessing() && slow_runs_ >= slow_runs_allowed(); }
   bool take_key_wait() {
     if (!may_wait() || key_waits_left_ == 0)
       return false;
     --key_waits_left_;
     return true;
   }
-  /// A wrong guess locks a key in vain, so guesses are bounded by the reads before them. @returns false at that bound.
+  /// A wrong guess locks a key in vain, so guesses are bounded by the reads before them and by the commands.
+  /// @returns false at that bound.
   bool take_guess() {
     constexpr size_t guesses_per_read = 8;
     idle_steps_ = 0;
-    return ++guesses_ < guesses_min() + guesses_per_read * reads_;
+    return ++guesses_ < guesses_min() + guesses_per_read * (reads_ + 2 * further_commands_);
   }
   /// Called as a script goes on. A wrong guess may have led it into an endless loop. @returns false to stop it.
   bool take_step() {
@@ -49,7 +52,10 @@ public:
 private:
   static constexpr tunable<size_t> slow_runs_max{12, 0, 2}, guesses_min{64, 1, 3};
 
-  size_t slow_runs_ = 0, reads_before_ = 0;
+  /// Pipelines and groups cannot be suspended. They are split instead, which costs more than some further runs.
+  size_t slow_runs_allowed() const { return slow_runs_max() * (further_commands_ > 0 ? 3 : 1); }
+
+  size_t slow_runs_ = 0, reads_before_ = 0, further_commands_ = 0;
   size_t reads_ = 0, guesses_ = 0, idle_steps_ = 0, key_waits_left_ = 0; // Of the present run.
 };
 
