@@ -13,7 +13,6 @@ namespace crema::gateway::resp {
 namespace {
 
 constexpr size_t batch_bytes_max = size_t{512} << 10;
-constexpr std::ptrdiff_t batch_commands_max = 256;
 
 } // namespace
 
@@ -26,11 +25,11 @@ void primary_line::send_ready(requester& requests) {
   while (first != waiting_.end() && may_leave(*first)) {
     auto bytes = first->bytes();
     auto joins = [&](const batched_command& x) {
-      return !first->alone && !x.alone && x.bucket == first->bucket &&
+      return x.batch_size_max == first->batch_size_max && x.bucket == first->bucket &&
              (x.within != batched_command::scope::slot || protocol::slot_of(x.key) == protocol::slot_of(first->key)) &&
              may_leave(x) && (bytes += x.bytes()) <= batch_bytes_max;
     };
-    auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, batch_commands_max), joins);
+    auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, first->batch_size_max), joins);
     send(first, end, requests);
     first = end;
   }
@@ -78,8 +77,10 @@ bool primary_line::take_batch_reply(uint64_t sequence, client_reply& reply, requ
     if (requests.abandoned())
       return true;
     // The primary changed nothing, because of one command or of the size or duration of all. Each is sent alone now.
+    // Commits across partitions are dear, so such a batch is first tried in quarters.
+    auto quarter = static_cast<std::ptrdiff_t>(all.size() + 3) / 4;
     for (auto& x : all) {
-      x.alone = true;
+      x.batch_size_max = x.within == batched_command::scope::bucket ? quarter : 1;
       requests.in_flight().unlock(requests.in_flight().at(x.sequence));
     }
     waiting_.insert(waiting_.begin(), std::make_move_iterator(all.begin()), std::make_move_iterator(all.end()));

@@ -33,7 +33,7 @@ struct batched_command {
   bool pops = false;
   bool crosses = false;                        ///< Its keys are in several partitions.
   std::shared_ptr<const std::string> script{}; ///< Set if the request has only its digest.
-  bool alone = false;                          ///< A batch with this command was refused as a whole.
+  std::ptrdiff_t batch_size_max = 256;         ///< Lowered when a batch with this command is refused as a whole.
 
   size_t bytes() const { return request.size() + (script ? script->size() : 0); }
 };

@@ -123,6 +123,22 @@ TEST(StrongPipelines, EachHearsOfItsOwnIfAllAreRefusedForOne) {
   EXPECT_EQ(under_way(d), "INCR later");
 }
 
+TEST(StrongPipelines, ARefusedOrderedPipelineIsSentInQuarters) {
+  auto opts = strong_options(false);
+  opts.cluster_now.buckets[0].ordered_pipelines = true;
+  dialogue d{opts};
+  std::string bytes;
+  for (const auto* key : {"a", "b", "c", "d", "e"})
+    bytes += encoded({"INCR", key});
+  d.send_bytes(bytes);
+  d.answer(0, said(reply{}));
+  EXPECT_EQ(under_way(d), "INCR a, INCR b");
+  d.answer(0, said(numbers(1, 1)));
+  EXPECT_EQ(under_way(d), "INCR c, INCR d");
+  d.answer(0, said(reply{}));
+  EXPECT_EQ(under_way(d), "INCR c");
+}
+
 TEST(StrongPipelines, WhatMayHaveHappenedIsNotSentAgain) {
   dialogue d{strong_options(true)};
   d.send_bytes(encoded({"INCR", "a"}) + encoded({"INCR", "a"}));
