@@ -264,7 +264,7 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   auto changed = primary.writes() != writes;
   if (changed) {
     x.follow_budget(context_.env());
-    held_.pace.on_write();
+    held_.pace.on_write(command.from.node, now);
     held_.unsealed_units += budget.spent();
   } else if (reason != wait_reason::attempt) {
     held_.pace.on_awaited();

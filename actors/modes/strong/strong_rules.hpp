@@ -7,7 +7,7 @@
 #include "actors/modes/strong/eviction_polls.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
 #include "actors/modes/strong/round_reader.hpp"
-#include "protocol/modes/strong/log/sync_pace.hpp"
+#include "protocol/modes/strong/log/sender_pace.hpp"
 
 namespace crema {
 
@@ -75,7 +75,7 @@ private:
   held_partitions held_;
   catch_up_sender catch_ups_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
-  protocol::strong::sync_pace sync_pace_;
+  protocol::strong::sender_pace sync_pace_;
   eviction_polls eviction_polls_;
   round_reader round_reads_{context_, held_};
   change_announcer announcer_{context_};

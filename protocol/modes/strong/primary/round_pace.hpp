@@ -10,6 +10,7 @@
 #pragma once
 
 #include "base/lease_clock.hpp"
+#include "protocol/modes/strong/log/sender_pace.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -24,7 +25,10 @@ public:
   static constexpr std::chrono::milliseconds wait_max{2}, resolution_wait_max{10};
   static constexpr size_t rounds_without_wait = 16; ///< After a wait in vain.
 
-  void on_write() { ++waiting_; }
+  void on_write(node_id coordinator, lease_instant now) {
+    ++waiting_;
+    coordinators_.on_writes(coordinator, 1, now);
+  }
   void on_resolution(lease_instant now) { resolutions_due_ = resolutions_due_.value_or(now + resolution_wait_max); }
   /// A read or a vote may depend on the next round.
   void on_awaited() { is_awaited_ = true; }
@@ -36,6 +40,7 @@ public:
     in_round_ = std::exchange(waiting_, 0);
     expected_ = 0;
     began_ = now;
+    coordinators_.on_begun(now);
     resolutions_due_.reset();
     is_awaited_ = false;
   }
@@ -44,6 +49,7 @@ public:
     auto began = std::exchange(began_, std::nullopt);
     if (!began)
       return;
+    coordinators_.on_ended(now);
     if (unpaced_ > 0) {
       --unpaced_;
       return;
@@ -55,7 +61,7 @@ public:
   std::optional<lease_instant> waits_until() const {
     if (waiting_ == 0)
       return is_awaited_ || began_ ? std::nullopt : resolutions_due_;
-    return waiting_ < expected_ ? std::optional{until_} : std::nullopt;
+    return std::max(waiting_ < expected_ ? std::optional{until_} : std::nullopt, coordinators_.waits_until());
   }
 
 private:
@@ -64,6 +70,7 @@ private:
   lease_instant until_{};
   std::optional<lease_instant> resolutions_due_;
   bool is_awaited_ = false;
+  sender_pace coordinators_;
 };
 
 } // namespace crema::protocol::strong

@@ -6,9 +6,9 @@ namespace crema::protocol::strong::round_pace_test {
 namespace {
 
 struct RoundPace : testing::Test {
-  void write(int count) {
+  void write(int count, node_id coordinator = {}) {
     for (int i = 0; i < count; ++i)
-      pace.on_write();
+      pace.on_write(coordinator, now);
   }
   void round(int meanwhile = 0) {
     pace.on_begun(now);
@@ -52,6 +52,15 @@ TEST_F(RoundPace, WaitsForThoseWhoWereAnsweredAsLongAsTheirRoundTook) {
   takes = std::chrono::seconds{1};
   round(1);
   EXPECT_EQ(pace.waits_until(), now + round_pace::wait_max);
+}
+
+TEST_F(RoundPace, WaitsForTheCoordinatorsOfTheLastRounds) {
+  write(1, node_id{1});
+  round();
+  write(5);
+  EXPECT_EQ(pace.waits_until(), now + takes);
+  write(1, node_id{1});
+  EXPECT_FALSE(pace.waits_until());
 }
 
 TEST_F(RoundPace, RarelyWaitsForClientsThatDoNotComeBack) {

@@ -1,11 +1,11 @@
-#include "protocol/modes/strong/log/sync_pace.hpp"
+#include "protocol/modes/strong/log/sender_pace.hpp"
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::strong::sync_pace_test {
+namespace crema::protocol::strong::sender_pace_test {
 namespace {
 
-struct SyncPace : testing::Test {
+struct SenderPace : testing::Test {
   void write(int node, size_t writes) { pace.on_writes(static_cast<node_id>(node), writes, now); }
   /// @returns whether the sync would have waited.
   bool sync() {
@@ -14,19 +14,19 @@ struct SyncPace : testing::Test {
     pace.on_ended(now += takes);
     return waits;
   }
-  sync_pace pace;
+  sender_pace pace;
   lease_instant now{};
   std::chrono::nanoseconds takes = std::chrono::microseconds{300};
 };
 
-TEST_F(SyncPace, NeverHoldsUpASinglePrimaryOrALoneWrite) {
+TEST_F(SenderPace, NeverHoldsUpASinglePrimaryOrALoneWrite) {
   for (int i = 0; i < 20; ++i) {
     i < 10 ? write(0, 100) : write(i % 3, 1);
     EXPECT_FALSE(sync());
   }
 }
 
-TEST_F(SyncPace, WaitsForAllRecentWritersAsLongAsASyncTakes) {
+TEST_F(SenderPace, WaitsForAllRecentWritersAsLongAsASyncTakes) {
   write(1, 10);
   write(2, 10);
   sync();
@@ -40,7 +40,7 @@ TEST_F(SyncPace, WaitsForAllRecentWritersAsLongAsASyncTakes) {
   EXPECT_EQ(pace.waits_until(), now + std::chrono::milliseconds{2});
 }
 
-TEST_F(SyncPace, RarelyWaitsForWritersThatTakeTurns) {
+TEST_F(SenderPace, RarelyWaitsForWritersThatTakeTurns) {
   int waits = 0;
   for (int i = 0; i < 1000; ++i) {
     write(i % 2, 10);
@@ -50,4 +50,4 @@ TEST_F(SyncPace, RarelyWaitsForWritersThatTakeTurns) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong::sync_pace_test
+} // namespace crema::protocol::strong::sender_pace_test
