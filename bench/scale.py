@@ -49,7 +49,9 @@ def usage(cluster: harness.Cluster, work: Callable[[], None]) -> Row:
 
 def is_settled(cluster: harness.Cluster) -> bool:
     primaries = [member["primaries"] for member in cluster["n1"].status()["members"]]
-    return bool(json.loads(cluster["n1"].ask("KV.TOPOLOGY", "SHOW"))["phase"] == "stable" and max(primaries) - min(primaries) <= 2)
+    ring = json.loads(cluster["n1"].ask("KV.TOPOLOGY", "SHOW"))
+    has_regrouped = len(primaries) == SIZES[0] or ring["epoch"] > 2
+    return bool(has_regrouped and not ring.get("job") and max(primaries) - min(primaries) <= 2)
 
 
 def keys_by_port(node: harness.Node, count: int) -> dict[int, list[bytes]]:
@@ -88,7 +90,7 @@ def costs(size: int, mode: str, options: argparse.Namespace) -> dict[str, Row]:
         cluster.start()
         time.sleep(4)  # A new cluster first regroups its replicas.
         harness.wait_until(lambda: is_settled(cluster), 120, "the replicas and primaries are in place", every=1)
-        time.sleep(2)  # The last rounds of sync would count as idle work.
+        time.sleep(3)  # The last rounds of sync would count as idle work.
         clients = [(stack.enter_context(socket.create_connection(("127.0.0.1", port), 20)), keys)
                    for port, keys in keys_by_port(cluster["n1"], options.keys).items() for _ in range(CLIENTS_PER_NODE)]
         idle = usage(cluster, lambda: time.sleep(2))
