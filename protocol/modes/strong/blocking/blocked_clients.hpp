@@ -128,7 +128,7 @@ private:
   std::map<vnode_id, line> lines_;
   std::map<uint32_t, open_request> requests_;
   std::set<std::pair<monotonic, uint64_t>> deadlines_;
-  std::multimap<monotonic, vnode_id> retries_;   // Of polls that have failed.
+  std::multimap<monotonic, vnode_id> retries_;   // The times at which failed polls are repeated.
   std::map<vnode_id, wait_order> cancellations_; // Collected within time_out().
   bool collects_cancellations_ = false;
   put_backs put_backs_;
