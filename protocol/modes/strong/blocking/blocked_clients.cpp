@@ -20,10 +20,11 @@ result<reply> decoded(const result<std::string>& encoded) {
 bool may_pass(const failure& x) { return x.why == errc::no_quorum || x.why == errc::timeout || x.why == errc::busy; }
 
 /// The deadline of a client of several partitions is rounded up by at most 2 % and 40 ms. Idle workers then time out
-/// and come back in batches, which share their messages.
-blocked_clients::monotonic deadline_of(const wait_registration& x, blocked_clients::monotonic began) {
+/// and come back in batches, which share their messages. That matters most if they have registered late.
+blocked_clients::monotonic deadline_of(const wait_registration& x, blocked_clients::monotonic began,
+                                       blocked_clients::monotonic now) {
   using std::chrono::milliseconds;
-  auto exact = began + milliseconds{x.timeout_ms};
+  auto exact = std::max(began + milliseconds{x.timeout_ms}, now);
   milliseconds step{x.elsewhere.empty() ? 0 : std::min<uint64_t>(x.timeout_ms / 50, 40)};
   return step.count() == 0 ? exact : exact + step - exact % step;
 }
@@ -174,7 +175,7 @@ void blocked_clients::on_registered(uint64_t client, wait_registration told, mon
     return end(client, *x.last, true);
   if (std::exchange(x.order, told.order) == wait_ticket::newcomer) {
     if (told.timeout_ms > 0 && told.timeout_ms < endless_ms)
-      deadlines_.emplace(x.deadline.emplace(deadline_of(told, x.began)), client);
+      deadlines_.emplace(x.deadline.emplace(deadline_of(told, x.began, now)), client);
     out_.blocked(client);
   }
   x.command = std::move(told.command);
