@@ -70,9 +70,9 @@ void fetched_records::ask(partition_id at, wishes& x) {
   size_t bytes = 0;
   for (auto slot : x.keys) {
     bytes += query.keys.emplace_back(slot->first).size();
-    // A crowd of idle workers must not take turns because one of them has found a job.
+    auto is_undeclared = slot->second.is_used; // Declared keys are asked for before the first run.
     auto is_upgradable = !is_shared_ && !is_exclusive_ && !slot->second.is_written &&
-                         (!blank_.waiters.empty() || !driver_.contended().has(slot->first));
+                         !(is_undeclared && driver_.contended().has(slot->first));
     if (slot->second.takes_lock)
       (is_upgradable ? locks.upgradable : locks.keys).push_back(slot->first);
     if (query.keys.size() == items_max() || bytes > name_bytes_max)

@@ -162,9 +162,10 @@ void home_attempts::start(request_state& state, const turn& x) {
     records->prefetch(key, writes);
   };
   state.collects_uses = keys_.replica.records_uses() && !plan.uses_all_keys;
+  auto is_script = has_script(x.what);
   for (size_t i = 0; i < plan.keys.size(); ++i) {
     const auto& key = plan.keys[i];
-    prefetch(key, plan.writes[i]);
+    prefetch(key, plan.writes[i] || (is_script && driver_.contended().has(key)));
     if (keys_.replica.records_uses() && plan.uses_all_keys)
       records->reply_to(home().partition_of(key), internal::used(key));
   }

@@ -84,6 +84,17 @@ TEST_F(LockModes, AWriterWhoseUpgradeFailsGoesBeforeLaterReaders) {
   }
 }
 
+TEST_F(LockModes, ReadersStillShareAKeyWhoseUpgradeHasFailed) {
+  hold(step::confirm);
+  begin({{"get", a}}, 2);
+  begin({{"get", c}, script_on(a)});
+  release();
+  hold(step::vote);
+  begin({{"get", a}, {"set", b + "1", "1"}});
+  begin({{"get", a}, {"set", b + "2", "1"}});
+  EXPECT_EQ(locks_at(1).prepared, 2U);
+}
+
 TEST_F(LockModes, IdleWorkersOfDifferentHomesRegisterSideBySide) {
   hold(step::confirm);
   send(pop(1), 2);
