@@ -3,6 +3,7 @@
 #include "base/bytes.hpp"
 #include "base/error_words.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
+#include "protocol/modes/strong/primary/waiting_requests.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
@@ -238,6 +239,12 @@ void strong_operation::probe() {
   auto stops = context_.env->shared->awaited.locked()->note(false, context_.env->own_time()).stops;
   if (stops && not_sent_again_ == nullptr && !pushes_back(request)) // The stop waits for push-backs.
     return abandon("this node is stopping");
+  // Thousands of workers may wait at once, and frequent probes would cost more than their pops.
+  auto renewed = deadline_ - primary_timeout(context_.env->config);
+  probes_ =
+      request.needs_outcome && !long_at_ && context_.now < renewed + protocol::strong::waiting_requests::wait_max() / 3;
+  if (probes_)
+    return context_.hedge_later(*this, context_.now, false);
   if (has_client_left())
     return;
   replica_op op;
