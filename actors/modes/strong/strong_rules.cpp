@@ -188,57 +188,17 @@ void strong_rules::place_new_disks() {
   }
 }
 
-/// A new partition always does: if a crash took its record, the node would take it for new and empty once more.
-bool strong_rules::needs_fsync(const held_partition& x) const {
-  return !x.on_disk || x.partition->copy().transactions().needs_sync() ||
-         context_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
-}
-
 void strong_rules::expect(const replica_op& op) const {
   if (auto found = held_.by_id.find(op.vnode()); found != held_.by_id.end())
     protocol::prefetch_whole(*found->second);
 }
 
 std::optional<lease_instant> strong_rules::flush_due() const {
-  auto due = held_.busy.empty() ? std::nullopt : held_.pace.waits_until();
-  auto sync = sync_pace_.waits_until();
-  for (auto poll : {sync && has_unsynced() ? sync : std::nullopt, requests_.poll_due(), announcer_.poll_due(),
-                    eviction_polls_.due(), round_reads_.poll_due()})
+  auto due = rounds_.next_due();
+  for (auto poll : {requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due(), round_reads_.poll_due()})
     if (poll && (!due || poll < due))
       due = poll;
   return due;
-}
-
-bool strong_rules::round_is_under_way() const {
-  return context_.env().own_time() < round_ + round_max &&
-         std::any_of(held_.busy.begin(), held_.busy.end(),
-                     [](const held_partition* x) { return x->in_round && x->partition->awaits_others(); });
-}
-
-/// What comes while the other owners write is collected next, all together: the more there is to do, the less each
-/// request costs.
-void strong_rules::collect() {
-  if (held_.busy.empty())
-    request_bytes_ = held_.unsealed_units = 0;
-  if (held_.busy.empty() || (!is_full() && round_is_under_way()))
-    return;
-  auto now = context_.env().own_time();
-  held_.pace.on_ended(now);
-  if (!is_full() && now < held_.pace.waits_until().value_or(now))
-    return;
-  request_bytes_ = held_.unsealed_units = 0;
-  round_ = now;
-  auto any = false, is_synced = false;
-  for (auto* x : held_.busy) {
-    x->in_round = x->partition->seal_entry();
-    any = any || x->in_round;
-    is_synced = is_synced || (x->in_round && needs_fsync(*x));
-  }
-  if (is_synced)
-    sync_pace_.on_writes(context_.env().self, held_.pace.waiting_writes(), now);
-  rounds_ += any ? 1 : 0;
-  if (any || held_.pace.waits_until()) // A primary that is one no more has dropped its writes.
-    held_.pace.on_begun(now);
 }
 
 bool strong_rules::has_long_work() const {
@@ -274,48 +234,6 @@ void strong_rules::go_on() {
   requests_.go_on();
 }
 
-void strong_rules::on_written() {
-  if (held_.busy.empty())
-    return;
-  auto now = context_.env().own_time();
-  for (auto* x : held_.busy) {
-    x->store.on_written();
-    x->partition->on_written(now, sender(*x));
-    if (x->partition->wants_disk() && !needs_fsync(*x)) {
-      x->partition->on_sync();
-      x->partition->on_disk(now, sender(*x));
-    }
-  }
-}
-
-bool strong_rules::wants_disk() const {
-  auto until = sync_pace_.waits_until();
-  const auto& env = context_.env(); // A node that stops may not flush again.
-  return has_unsynced() && (!until || env.own_time() >= *until || env.shared->leases.leaves(env.self));
-}
-
-bool strong_rules::has_unsynced() const {
-  return std::any_of(held_.busy.begin(), held_.busy.end(),
-                     [](const held_partition* x) { return x->partition->wants_disk(); });
-}
-
-void strong_rules::on_sync() {
-  sync_pace_.on_begun(context_.env().own_time());
-  for (auto* x : held_.busy)
-    if (x->partition->wants_disk())
-      x->partition->on_sync();
-}
-
-void strong_rules::on_disk() {
-  auto now = context_.env().own_time();
-  sync_pace_.on_ended(now);
-  for (auto* x : held_.busy)
-    if (x->partition->syncs()) {
-      x->on_disk = true;
-      x->partition->on_disk(now, sender(*x));
-    }
-}
-
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {
   if (m.what == log_message::kind::transaction)
     return requests_.on_transaction(m);
@@ -327,9 +245,7 @@ void strong_rules::on_message(node_id from, const log_message& m, const answer_f
   if (found->second->store.has_unwritten() && protocol::strong::partition::reads_for(m))
     context_.write_now(answer);
   auto now = context_.env().own_time();
-  for (const auto& entry : m.entries)
-    if (!entry.replies.empty() && needs_fsync(*found->second)) // The last reply holds the partition's counts.
-      sync_pace_.on_writes(from, entry.replies.size() - 1, now);
+  rounds_.on_entries(from, m, *found->second, now);
   found->second->partition->on_message(from, m, now, sender(*found->second));
   catch_ups_.look_at(*found->second);
   held_.wake(*found->second);
@@ -403,8 +319,7 @@ void strong_rules::answer(const answer_fn& answer) {
   if (held_.busy.empty())
     return;
   auto now = context_.env().own_time();
-  if (!round_is_under_way())
-    held_.pace.on_ended(now);
+  rounds_.on_flush(now);
   for (auto* x : held_.busy) {
     if (auto* primary = x->primary(); primary != nullptr && !x->store.has_failed()) {
       publish_events(x->id, *primary);
@@ -507,7 +422,7 @@ void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
   counters["strong_requests"] += requests_.requests();
   counters["strong_changes"] += changes_;
   counters["strong_looks"] += requests_.follower_reads();
-  counters["strong_rounds"] += rounds_;
+  counters["strong_rounds"] += rounds_.count();
   counters["strong_partitions_taken_over"] += taken_over_;
   counters["strong_partitions_with_waiters"] += with_waiters_;
   counters["strong_lease_waits"] += lease_waits_;

@@ -7,7 +7,7 @@
 #include "actors/modes/strong/eviction_polls.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
 #include "actors/modes/strong/round_reader.hpp"
-#include "protocol/modes/strong/log/sender_pace.hpp"
+#include "actors/modes/strong/write_rounds.hpp"
 
 namespace crema {
 
@@ -18,17 +18,17 @@ public:
   void handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) override {
     if (op.what == replica_op::kind::round_read)
       return round_reads_.handle(source, op, answer);
-    request_bytes_ += op.data.size();
+    rounds_.on_request(op.data.size());
     requests_.handle(source, op, answer);
   }
-  bool is_full() const override { return request_bytes_ > round_bytes_max(); }
+  bool is_full() const override { return rounds_.is_full(); }
   bool reads_first(const replica_op&) const override { return false; } // What was collected is known.
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) override {
     return requests_.answer_at_once(source, op, answer);
   }
   void expect(const replica_op& op) const override;
   bool may_take_long(const replica_op& op) const override { return requests_.may_take_long(op); }
-  void on_written() override;
+  void on_written() override { rounds_.on_written(); }
   void count(std::map<std::string, uint64_t>& counters) const override;
   own_partitions* partitions() override { return this; }
 
@@ -37,12 +37,12 @@ public:
   bool has_sliced() const override { return requests_.has_sliced(); }
   void cancel_for(const protocol::ring& next) override;
   void on_ring() override;
-  void collect() override;
+  void collect() override { rounds_.collect(); }
   bool has_long_work() const override;
   std::optional<lease_instant> flush_due() const override;
-  bool wants_disk() const override;
-  void on_sync() override;
-  void on_disk() override;
+  bool wants_disk() const override { return rounds_.wants_disk(); }
+  void on_sync() override { rounds_.on_sync(); }
+  void on_disk() override { rounds_.on_disk(); }
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) override;
   void on_link(node_id node, bool linked) override;
   protocol::roles_by_vnode on_time(bool leaves) override;
@@ -54,35 +54,27 @@ public:
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:
-  static constexpr std::chrono::milliseconds round_max{10}; // One that lasts longer is waited for no more.
-  /// A round of this size does not wait for the one before it. Its entry then needs no pieces on a link.
-  static constexpr protocol::tunable<size_t> round_bytes_max{size_t{512} << 10, 100, 2000};
-  bool round_is_under_way() const;
-  bool has_unsynced() const;
   void follow_settings();
   void note_chores(held_partition& x);
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
   protocol::strong::log_leader::send_fn sender(const held_partition& x) const { return x.sender(context_); }
-  bool needs_fsync(const held_partition& x) const;
 
   shard_context context_;
   commands::keyspace_options options_; // Settings that all partitions of the shard share.
   protocol::by_format<protocol::format_state> formats_;
-  size_t with_waiters_ = 0;  // Partitions that have blocked clients.
-  size_t request_bytes_ = 0; // Since the last round.
+  size_t with_waiters_ = 0; // Partitions that have blocked clients.
   held_partitions held_;
   catch_up_sender catch_ups_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
-  protocol::strong::sender_pace sync_pace_;
+  write_rounds rounds_{context_, held_};
   eviction_polls eviction_polls_;
   round_reader round_reads_{context_, held_};
   change_announcer announcer_{context_};
-  lease_instant round_{};             // When something was collected last.
   bool named_ = false;                // The ring means this node with the disk that it has.
   std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
-  uint64_t changes_ = 0, rounds_ = 0, taken_over_ = 0, lease_waits_ = 0, damage_findings_ = 0;
+  uint64_t changes_ = 0, taken_over_ = 0, lease_waits_ = 0, damage_findings_ = 0;
   request_scheduler requests_{context_, held_}; // Last, because paused requests refer to all the rest.
 };
 
