@@ -26,15 +26,6 @@ private:
 
 bool is_woken(const std::optional<remote_waiter>& x) { return x && x->ticket.order != wait_ticket::newcomer; }
 
-attempt_groups::key_hashes hashes_of_yield(const lock_set& locks) {
-  constexpr size_t hashes_max = 64;
-  attempt_groups::key_hashes hashes;
-  for (const auto* keys : {&locks.keys, &locks.upgradable})
-    for (auto key = keys->begin(); key != keys->end() && hashes.size() < hashes_max; ++key)
-      hashes.push_back(hash_of_key(*key));
-  return hashes;
-}
-
 } // namespace
 
 std::variant<execution::outcome, wait_reason> home_attempts::advance(const turn& x) {

@@ -122,6 +122,7 @@ private:
 
   std::optional<execution::outcome> refusal_during_upgrade(const turn& x);
   uint64_t next_seed(request_id id);
+  static attempt_groups::key_hashes hashes_of_yield(const lock_set& locks);
   void join_line(const turn& x);
   request_state& state_of(const turn& x);
   void end_attempt(request_id id);

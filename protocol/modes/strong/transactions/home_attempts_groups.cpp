@@ -7,6 +7,28 @@
 
 namespace crema::protocol::strong {
 
+namespace {
+
+const std::string& key_named_by(const std::string& key) { return key; }
+const std::string& key_named_by(const std::string* key) { return *key; }
+const std::string& key_named_by(const key_changes::value_type& change) { return change.first; }
+
+template <class Keys>
+void append_key_hashes(attempt_groups::key_hashes& hashes, const Keys& keys, size_t hashes_max = SIZE_MAX) {
+  for (auto key = keys.begin(); key != keys.end() && hashes.size() < hashes_max; ++key)
+    hashes.push_back(hash_of_key(key_named_by(*key)));
+}
+
+} // namespace
+
+attempt_groups::key_hashes home_attempts::hashes_of_yield(const lock_set& locks) {
+  constexpr size_t hashes_max = 64;
+  attempt_groups::key_hashes hashes;
+  append_key_hashes(hashes, locks.keys, hashes_max);
+  append_key_hashes(hashes, locks.upgradable, hashes_max);
+  return hashes;
+}
+
 /// A resent request keeps its place, and its newest sender gets the answer.
 void home_attempts::join_line(const turn& x) {
   if (auto known = copies_.find(x.id); known != copies_.end())
@@ -15,8 +37,7 @@ void home_attempts::join_line(const turn& x) {
   if (declared.keys.empty())
     return;
   attempt_groups::candidate one{x.id, {}, declared.bytes, x.waiter ? std::optional{x.waiter->ticket} : std::nullopt};
-  for (const auto* key : declared.keys)
-    one.keys.push_back(hash_of_key(*key));
+  append_key_hashes(one.keys, declared.keys);
   std::sort(one.keys.begin(), one.keys.end());
   one.keys.erase(std::unique(one.keys.begin(), one.keys.end()), one.keys.end());
   groups_.add(std::move(one));
@@ -45,8 +66,7 @@ uint64_t home_attempts::narrow_line(const request_state& state, const attempt_dr
     return 0;
   attempt_groups::key_hashes changed;
   for (const auto& [at, part] : draft.changes)
-    for (auto change = part.keys.begin(); change != part.keys.end() && changed.size() < keys_max; ++change)
-      changed.push_back(hash_of_key(change->first));
+    append_key_hashes(changed, part.keys, keys_max);
   std::sort(changed.begin(), changed.end());
   return groups_.narrow(state.id, changed, state.yielded);
 }
