@@ -67,8 +67,8 @@ bool strong_operation::is_outdated(const protocol::ring& ring) const {
 
 /// Chooses the request's home. That must not change after the first copy, because only home keeps the reply.
 void strong_operation::follow_hint() {
-  constexpr size_t bytes_max = size_t{256} << 10;
-  if (!request.crosses || request.read_only || request.partition || hints_.empty() || request.value.size() > bytes_max)
+  auto bytes_max = hints_.empty() ? size_t{16} << 10 : size_t{256} << 10;
+  if (!request.crosses || request.read_only || request.partition || request.value.size() > bytes_max)
     return;
   auto what = protocol::strong::decode_request(request.value);
   if (const auto* key = what ? hints_.choose(*what, context_.now) : nullptr)

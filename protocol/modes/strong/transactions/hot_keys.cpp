@@ -19,13 +19,32 @@ const std::string* hot_keys::choose(const request& x, monotonic now) {
   age(now);
   std::map<uint64_t, const std::string*> hinted;
   uint64_t most_uses = 0;
-  for (const auto* key : group_keys::of(x).keys)
+  auto keys = group_keys::of(x).keys;
+  for (const auto* key : keys)
     if (auto found = hints_.find(hash_of_key(*key)); found != hints_.end() && hinted.emplace(found->first, key).second)
       most_uses = std::max(most_uses, ++found->second.uses);
   for (auto [hash, key] : hinted)
     if (3 * hints_.at(hash).uses >= 2 * most_uses)
       return key;
-  return nullptr;
+  return first_recurring(keys, now);
+}
+
+const std::string* hot_keys::first_recurring(const std::vector<const std::string*>& keys, monotonic now) {
+  constexpr std::chrono::milliseconds gap_max{100}, presumed_for{500};
+  auto is_recurring = [&](const std::string* key) {
+    auto hash = hash_of_key(*key);
+    const auto& x = bursts_[hash % bursts_.size()];
+    return x.hash == hash && now < std::min(x.until, x.began + presumed_for);
+  };
+  auto found = std::find_if(keys.begin(), keys.end(), is_recurring);
+  for (const auto* key : keys) {
+    auto hash = hash_of_key(*key);
+    if (auto& x = bursts_[hash % bursts_.size()]; x.until <= now)
+      x = {hash, now, now + gap_max};
+    else if (x.hash == hash)
+      x.until = now + gap_max;
+  }
+  return found != keys.end() ? *found : nullptr;
 }
 
 void hot_keys::age(monotonic now) {

@@ -77,6 +77,16 @@ TEST(HotKeys, TheMostUsedHintedKeyThatARequestWritesIsChosenForAWhile) {
   EXPECT_EQ(choice({"del", "order", "total"}, 10), "");
 }
 
+TEST(HotKeys, AKeyThatBeginsToRecurIsPresumedHotForAMoment) {
+  hot_keys hints;
+  for (int ms = 0; ms < 1000; ms += 50) {
+    auto order = "order:" + std::to_string(ms);
+    auto what = multi({{"get", "price"}, {"incr", order}, {"persist", order}, {"incr", "total"}});
+    const auto* key = hints.choose(what, milliseconds{ms});
+    EXPECT_EQ(key != nullptr ? *key : "", ms > 0 && ms < 500 ? "total" : "") << ms;
+  }
+}
+
 class GroupedRequests : public testing::Test, public sharded_bucket {
 protected:
   void TearDown() override {
