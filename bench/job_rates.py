@@ -20,7 +20,7 @@ QUEUES = ("first", "second", "third")
 # The number of worker processes, the connections of each that wait for jobs, and their further options.
 WORKERS: dict[str, tuple[int, int, list[str]]] = {
     "bullmq": (1, 1, []),
-    "sidekiq": (1, 40, ["--concurrency", "40", *(f"--queue={name}" for name in QUEUES)]),
+    "sidekiq": (4, 10, ["--concurrency", "10", *(f"--queue={name}" for name in QUEUES)]),
     "celery": (6, 1, ["--pool=solo", "--prefetch-multiplier=0", "--without-mingle", "--without-gossip", "--queues=" + ",".join(QUEUES)]),
 }
 
