@@ -3,6 +3,8 @@
 #include "base/pause_point.hpp"
 #include "protocol/modes/strong/transactions/tree_placement.hpp"
 
+#include <cassert>
+
 namespace crema::protocol::strong {
 
 fetched_records::fetched_records(commit_driver& driver, const partition_settings& home, attempt_id id, bool is_shared,
@@ -163,8 +165,34 @@ void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entr
     bytes_ += holds->value.size();
     next_deadline_ = commands::earlier_deadline(next_deadline_, deadlines_of(*holds).changes_at);
   }
+  if (!slot.holds && (!holds || holds->is_head())) // A refetched slot still has its old value.
+    may_show_expiry_ = true;
   slot.holds = std::move(holds);
   slot.has_arrived = true;
+}
+
+/// Pages and replies may describe the expired keys, so the next run asks for them again.
+bool fetched_records::refetch_expired(wall_time wall) {
+  constexpr unsigned refetches_max = 8; // A script may go on finding keys while others expire.
+  if (!std::exchange(may_show_expiry_, false) || blank_.now_ms == 0 || !wall.confirmed ||
+      !expired(next_deadline_, wall.ms) || refetches_ == refetches_max || is_full())
+    return false;
+  ++refetches_;
+  blank_.now_ms = std::max(blank_.now_ms, wall.ms);
+  if (time_)
+    time_->ms = blank_.now_ms;
+  next_deadline_ = 0;
+  for (auto slot = keys_.begin(); slot != keys_.end(); ++slot) {
+    const auto& holds = slot->second.holds;
+    if (auto deadline = holds ? deadlines_of(*holds).changes_at : 0; expired(deadline, wall.ms))
+      wanted_[home_.partition_of(slot->first)].keys.push_back(slot);
+    else
+      next_deadline_ = commands::earlier_deadline(next_deadline_, deadline);
+  }
+  pages_.clear();
+  replies_.clear();
+  assert(!is_complete());
+  return true;
 }
 
 /// The wait for the first locks may have been long. Later queries carry the new time, so their keys outlive it too.

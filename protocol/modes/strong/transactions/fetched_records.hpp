@@ -1,7 +1,7 @@
 // What one attempt has locked and fetched, and what it still wants. Each partition has one query under way at a time.
 //
 // Invariants:
-//   * A key is fetched once, with its lock, so all runs of the attempt see the same value.
+//   * A key is fetched with its lock, so all runs of the attempt see the same value until refetch_expired().
 //   * A request whose upgrades have failed twice locks every key exclusively, so readers cannot starve it.
 #pragma once
 
@@ -46,7 +46,11 @@ public:
   /// @pre the attempt has not ended. @returns false if it has to begin again.
   bool upgrade(const std::map<partition_id, partition_changes>& changes);
 
-  /// The time of all runs, which the first call decides. It is before the next deadline of every fetched key.
+  /// Partitions answer at different times. If one may have removed a key whose deadline a fetched key shares, the
+  /// attempt's time advances, and the next send() lets the latter expire too.
+  /// @pre is_complete(). @returns true in that case.
+  bool refetch_expired(wall_time wall);
+  /// The time of the runs, which the first call decides. It is before the next deadline of every fetched key.
   wall_time fix_time(wall_time wall);
   /// The partitions that have answered, each with the generations of the waiters that it has registered.
   const std::map<partition_id, std::map<wait_ticket, std::string>>& participants() const { return participants_; }
@@ -96,6 +100,8 @@ private:
   expiry_ms next_deadline_ = 0;
   uint64_t next_order_ = 0;
   size_t bytes_ = 0, first_hindered_ = SIZE_MAX;
+  unsigned refetches_ = 0;
+  bool may_show_expiry_ = false; // An absent key or a collection has arrived since the last refetch_expired().
 };
 
 } // namespace crema::protocol::strong

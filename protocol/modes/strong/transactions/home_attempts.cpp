@@ -179,6 +179,8 @@ bool home_attempts::run(request_state& state, const turn& x) {
     limit_group(x.id, records->first_hindered());
     return false;
   }
+  if (records->refetch_expired(x.wall))
+    return true;
   auto wait = [&] { return suspend(*records, x.budget); };
   attempt_execution::attempt_parts parts{*records, state.pace, wait, {{x.what, state.seed}}, state.collects_uses};
   for (const auto& follower : state.followers)

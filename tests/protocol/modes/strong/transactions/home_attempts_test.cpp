@@ -254,6 +254,19 @@ TEST_F(HomeAttempts, AFetchedKeyDoesNotExpireBeforeItsAttemptEnds) {
   EXPECT_EQ(words(replies.at(read)), "1");
 }
 
+TEST_F(HomeAttempts, KeysWithOneDeadlineExpireTogether) {
+  arguments undeclared{"eval", "return {redis.call('get', KEYS[1]), redis.call('get', ARGV[1])}", "1", a, b};
+  for (const auto& command : {arguments{"mget", a, b}, undeclared}) {
+    run(multi({{"set", a, "1", "px", "50"}, {"set", b, "1", "px", "50"}}));
+    std::array reads{stall(step::lock, multi({command})), stall(step::lock, multi({command}))};
+    for (auto& x : parts)
+      x.now_ms += 100;
+    release();
+    for (auto read : reads)
+      EXPECT_EQ(words(replies.at(read)), "nil nil");
+  }
+}
+
 TEST_F(HomeAttempts, WatchedKeysOfOtherPartitionsAreCompared) {
   ask({"set", b, "1"});
   auto exec_after = [this](std::vector<arguments> meanwhile) {
