@@ -229,7 +229,6 @@ std::string attempt_execution::read_page(const std::string& name) {
 std::string attempt_execution::new_tree_id() { return unplaced_tree_id(home().partition, execution::new_tree_id()); }
 
 reply attempt_execution::ask_about(const std::string& key, const arguments& command) {
-  require_own_attempt();
   budget().charge(commands::stored_read_units);
   auto at = home().partition_of(key);
   attempt_.records.key(key);
@@ -264,10 +263,14 @@ std::vector<const reply*> attempt_execution::ask_each(const std::vector<partitio
 }
 
 std::string attempt_execution::version_of(const std::string& key) {
+  require_own_attempt();
   return first_text_in(ask_about(key, internal::versions(key)));
 }
 
+/// A key that an earlier member has changed gets a version that no client can hold.
 std::string attempt_execution::watch(const std::string& key) {
+  if (changes_.count(key) > 0)
+    return "changed";
   return first_text_in(ask_about(key, internal::watch({key})));
 }
 
@@ -386,10 +389,12 @@ void attempt_execution::restore(const std::string& key, uint64_t idle_seconds, s
 }
 
 uint64_t attempt_execution::idle_seconds_of(const std::string& key) {
+  require_own_attempt();
   return static_cast<uint64_t>(ask_about(key, {"object", "idletime", key}).number);
 }
 
 uint64_t attempt_execution::frequency_of(const std::string& key) {
+  require_own_attempt();
   return static_cast<uint64_t>(ask_about(key, {"object", "freq", key}).number);
 }
 

@@ -56,9 +56,9 @@ bool names_partition(const request& x, partition_id wanted, const partition_sett
 group_keys group_keys::of(const request& x) {
   using namespace commands;
   constexpr size_t bytes_per_key = 512;
-  if (!x.watched.empty())
-    return {};
   group_keys found;
+  for (auto one = x.watched.begin(); one != x.watched.end() && found.bytes <= bytes_max; ++one)
+    found.bytes += bytes_per_key + one->key.size();
   for (const auto& args : x.commands) {
     for (auto word = args.begin(); word != args.end() && found.bytes <= bytes_max; ++word)
       found.bytes += sizeof(std::string) + word->size();

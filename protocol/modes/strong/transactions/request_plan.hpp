@@ -13,7 +13,7 @@ bool names_partition(const request& x, partition_id wanted, const partition_sett
 /// The declared keys through which a request can meet others in a group (attempt_groups.hpp).
 struct group_keys {
   static constexpr size_t bytes_max = size_t{1} << 20;
-  /// Finds no keys if the request has to run alone: it is large, watches keys, or has an internal command.
+  /// Finds no keys if the request has to run alone: it is large, or has an internal command.
   static group_keys of(const request& x);
 
   std::vector<const std::string*> keys{}; ///< The request may write these. They point into it.

@@ -166,6 +166,20 @@ TEST_F(GroupedRequests, GoOnWithoutAMemberThatIsToldThatItHasNotRun) {
   EXPECT_EQ(count_of(4), 3);
 }
 
+TEST_F(GroupedRequests, WatchForTheChangesOfEarlierMembers) {
+  auto versions = run(internal::watch({c, d})).items;
+  auto watching = [&](const std::string& key, const reply& version) {
+    return send({{{"incr", b}, {"incr", key}}, true, {{key, version.text}}});
+  };
+  send(multi({{"incr", b}}));
+  auto first = watching(c, versions.at(0)), second = watching(c, versions.at(0)), other = watching(d, versions.at(1));
+  settle();
+  EXPECT_EQ(grouped(), 2U);
+  EXPECT_EQ(count_of(first), 2);
+  EXPECT_EQ(replies.at(second), reply{});
+  EXPECT_EQ(count_of(other), 3);
+}
+
 TEST_F(GroupedRequests, DoNotShareTheRefusalOfOneMember) {
   run({"set", d, std::string(2000, '.')}, 3);
   parts[3].x.settings().budget = {1000, 1000, eviction_policy::noeviction};
