@@ -182,15 +182,20 @@ bool fetched_records::refetch_expired(wall_time wall) {
   if (time_)
     time_->ms = blank_.now_ms;
   next_deadline_ = 0;
+  pages_ = {};
+  replies_.clear();
   for (auto slot = keys_.begin(); slot != keys_.end(); ++slot) {
     const auto& holds = slot->second.holds;
-    if (auto deadline = holds ? deadlines_of(*holds).changes_at : 0; expired(deadline, wall.ms))
-      wanted_[home_.partition_of(slot->first)].keys.push_back(slot);
-    else
-      next_deadline_ = commands::earlier_deadline(next_deadline_, deadline);
+    auto at = home_.partition_of(slot->first);
+    auto deadline = holds ? deadlines_of(*holds).changes_at : 0;
+    if (expired(deadline, wall.ms)) {
+      wanted_[at].keys.push_back(slot);
+      continue;
+    }
+    next_deadline_ = commands::earlier_deadline(next_deadline_, deadline);
+    if (auto head = head_with_tree(holds); head && at != home_.partition)
+      pages_.on_head(*head);
   }
-  pages_.clear();
-  replies_.clear();
   assert(!is_complete());
   return true;
 }
