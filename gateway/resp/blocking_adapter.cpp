@@ -29,7 +29,7 @@ void blocking_adapter::run(client_socket& socket, uint64_t id, blocking_request 
   ids_[&socket] = id;
   if (!hot_keys_.empty()) {
     protocol::strong::request what{{request.command}, false, {}};
-    if (const auto* key = hot_keys_.choose(what, now()))
+    if (const auto* key = hot_keys_.choose(what, now(), true))
       request.where = place_of(request.where, *key);
   }
   clients_.run(id, request.where, std::move(request.command), now());

@@ -26,11 +26,15 @@ size_t grown_group_limit(size_t limit) {
 
 } // namespace
 
+/// The request joins the oldest of the lines that claim its keys, so lines that conflict merge over time.
 void attempt_groups::add(candidate x) {
   auto kind = line_kind_of(x);
-  auto shared = std::find_if(x.keys.begin(), x.keys.end(), [&](auto key) { return claims_.count(key + kind) > 0; });
-  auto& own = shared != x.keys.end() ? lines_.at(claims_.at(*shared + kind)) : open_line(kind, members_max());
-  if (shared == x.keys.end())
+  std::optional<uint64_t> oldest;
+  for (auto key : x.keys)
+    if (auto found = claims_.find(key + kind); found != claims_.end())
+      oldest = std::min(found->second, oldest.value_or(found->second));
+  auto& own = oldest ? lines_.at(*oldest) : open_line(kind, members_max());
+  if (!oldest)
     for (auto key : x.keys)
       claim(own, key);
   assert(places_.count(x.id) == 0);
@@ -108,7 +112,9 @@ uint64_t attempt_groups::narrow(request_id leader, const key_hashes& changed, co
   auto* own = line_of(leader);
   if (own == nullptr)
     return 0;
-  auto is_changed = [&](uint64_t key) { return std::binary_search(changed.begin(), changed.end(), key); };
+  auto is_changed = [&](uint64_t key) {
+    return key == common_key || std::binary_search(changed.begin(), changed.end(), key);
+  };
   std::map<uint64_t, size_t> writers;
   for (const auto& member : own->group)
     for (auto key : member.keys)
@@ -120,7 +126,8 @@ uint64_t attempt_groups::narrow(request_id leader, const key_hashes& changed, co
   std::pair<bool, size_t> highest{false, 1};
   for (auto [key, count] : writers) {
     claim(*own, key);
-    if (std::pair rank{std::count(yielded.begin(), yielded.end(), key) > 0, count}; rank > highest) {
+    if (std::pair rank{std::count(yielded.begin(), yielded.end(), key) > 0, count};
+        key != common_key && rank > highest) {
       highest = rank;
       hottest = key;
     }

@@ -31,6 +31,8 @@ public:
   using key_hashes = std::vector<uint64_t>;
   static constexpr tunable<size_t> members_max{256, 2, 4};
   static constexpr size_t bytes_max = size_t{2} << 20;
+  /// Stands for all entangled keys (hot_keys.hpp), so that their requests form one line. It always counts as changed.
+  static constexpr uint64_t common_key = 0;
 
   struct candidate {
     request_id id;

@@ -1,6 +1,7 @@
 // The part of home_attempts that keeps its attempts in step with the lines of attempt_groups.
 #include "protocol/modes/strong/transactions/home_attempts.hpp"
 
+#include "protocol/modes/strong/transactions/hot_keys.hpp"
 #include "protocol/modes/strong/transactions/request_plan.hpp"
 
 #include <algorithm>
@@ -38,6 +39,8 @@ void home_attempts::join_line(const turn& x) {
     return;
   attempt_groups::candidate one{x.id, {}, declared.bytes, x.waiter ? std::optional{x.waiter->ticket} : std::nullopt};
   append_key_hashes(one.keys, declared.keys);
+  if (!x.waiter && home().has_key(hot_keys::common_home) && !home().has_key(*declared.keys.front()))
+    one.keys.push_back(attempt_groups::common_key);
   std::sort(one.keys.begin(), one.keys.end());
   one.keys.erase(std::unique(one.keys.begin(), one.keys.end()), one.keys.end());
   groups_.add(std::move(one));

@@ -87,6 +87,25 @@ TEST(HotKeys, AKeyThatBeginsToRecurIsPresumedHotForAMoment) {
   }
 }
 
+TEST(HotKeys, OnlyKeysInChangingCombinationsTakeTheCommonHome) {
+  hot_keys hints;
+  auto is_common = [&hints](const char* first, const char* second, int ms = 0, bool needs_own_key = false) {
+    return hints.choose(multi({{"del", first, second}}), milliseconds{ms}, needs_own_key) == &hot_keys::common_home;
+  };
+  for (const auto* key : {"x", "y", "z", "sum", "count"})
+    hints.add(hash_of_key(key), {});
+  for (int i = 0; i < 10; ++i) {
+    is_common("x", "y");
+    is_common("y", "z");
+    is_common("z", "x");
+    EXPECT_FALSE(is_common("sum", "count"));
+  }
+  EXPECT_TRUE(is_common("x", "new"));
+  EXPECT_TRUE(is_common("new", "newer"));
+  EXPECT_FALSE(is_common("x", "y", 0, true));
+  EXPECT_FALSE(is_common("x", "y", 10'000));
+}
+
 class GroupedRequests : public testing::Test, public sharded_bucket {
 protected:
   void TearDown() override {
@@ -178,6 +197,15 @@ TEST_F(GroupedRequests, WatchForTheChangesOfEarlierMembers) {
   EXPECT_EQ(count_of(first), 2);
   EXPECT_EQ(replies.at(second), reply{});
   EXPECT_EQ(count_of(other), 3);
+}
+
+TEST_F(GroupedRequests, NeedNoSharedKeyAtTheCommonHome) {
+  auto home = partition_of(hot_keys::common_home, partitions);
+  for (const auto* name : {"w", "x", "y", "z"})
+    send(multi({{"incr", a + name}, {"incr", b + name}}), home);
+  settle();
+  EXPECT_EQ(replies.size(), 4U);
+  EXPECT_EQ(parts.at(home).x.take_tally().grouped, 2U);
 }
 
 TEST_F(GroupedRequests, DoNotShareTheRefusalOfOneMember) {
