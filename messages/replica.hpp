@@ -159,6 +159,8 @@ struct replica_answer {
   /// stay the session's sole source, and else to 0. Since version 31.
   std::optional<replica_id> sole_source{};
   uint64_t hot_key = 0; ///< ran: the hash of a contended key, or 0. Since version 31.
+  /// given, written: shared_state::has_cut_off_mark after the write was stored. Since version 31.
+  bool has_cut_off_mark = false;
 
   /// progress: the time of a probe after which the request had still not taken effect, and work went on. 0: none.
   std::chrono::nanoseconds probed_at() const { return std::chrono::nanoseconds{time}; }

@@ -101,6 +101,12 @@ constexpr uint8_t session_flags_of(replica_answer::kind what, uint16_t version) 
   return version < first_with_sites ? 0 : has_source ? flag_source : what == kind::written ? flag_lead : 0;
 }
 
+/// The two kinds have no free bit in common.
+constexpr uint8_t cut_off_flag_of(replica_answer::kind what, uint16_t version) {
+  using kind = replica_answer::kind;
+  return version < first_with_sites ? 0 : what == kind::given ? 0x20 : what == kind::written ? 0x10 : 0;
+}
+
 constexpr uint16_t first_with_expiry = 14;
 constexpr uint16_t first_with_outline = 14;
 constexpr uint16_t first_with_copy_numbers = 23;
@@ -198,13 +204,14 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
-               has_crossed, data, clock_lead, sole_source, hot_key] = x;
+               has_crossed, data, clock_lead, sole_source, hot_key, has_cut_off_mark] = x;
   auto of_session =
       ((sole_source ? flag_source : 0) | (clock_lead != 0 ? flag_lead : 0)) & session_flags_of(what, version);
   auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) |
                (clock != 0 && what != kind::ran ? flag_clock : 0) | (hot_key != 0 ? flag_hot_key : 0) |
                (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
-  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session));
+  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session |
+                              (has_cut_off_mark ? cut_off_flag_of(what, version) : 0)));
   out.varint(request);
   if (of_session == flag_source)
     out.u64(sole_source.value_or(0));
@@ -364,8 +371,9 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
     return false;
   x.what = static_cast<kind>(what);
   auto of_session = head & session_flags_of(x.what, version);
-  if ((head & ~kind_mask & ~flags_of(x.what, version)) != of_session)
+  if ((head & ~kind_mask & ~flags_of(x.what, version) & ~cut_off_flag_of(x.what, version)) != of_session)
     return false;
+  x.has_cut_off_mark = (head & cut_off_flag_of(x.what, version)) != 0;
   x.durable = (head & flag_durable) != 0;
   x.fresh = (head & flag_fresh) != 0;
   x.not_run = x.what == kind::refused && (head & flag_not_run) != 0;

@@ -34,7 +34,8 @@ struct handoff_state : sync_context {
   std::set<vnode_id> begun_vnodes;                // Bootstrapped since the start.
   size_t begun_vnodes_logged = 0;
   protocol::restored_data all_restored;
-  bool is_cut_off = false; // As stored.
+  bool is_cut_off = false;     // As stored.
+  int rounds_until_stored = 0; // After so many ends of rounds, is_cut_off is on disk.
 };
 using handoff_self = caf::stateful_actor<handoff_state>*;
 
@@ -61,6 +62,8 @@ void note_cut(handoff_self self) {
   if (is_cut_off == st.is_cut_off || (is_cut_off && (!st.rounds.all_shards_reported() || st.planner->recovers())))
     return;
   st.is_cut_off = is_cut_off;
+  st.rounds_until_stored = st.rounds.is_in_progress() ? 2 : 1;
+  st.env->shared.write().has_cut_off_mark = true; // Until then, a crash can leave either value.
   st.keep(stored_number::cut_off, is_cut_off ? 1 : 0);
   st.rounds.ask_for_reports(); // An urgent report syncs the disk.
 }
@@ -198,6 +201,8 @@ void on_report(handoff_self self, shard_report& report) {
   st.points.note_report(report.shard);
   if (!st.rounds.end_if_last())
     return;
+  if (st.rounds_until_stored > 0 && --st.rounds_until_stored == 0)
+    st.env->shared.write().has_cut_off_mark = st.is_cut_off;
   note_founding(self);
   if (st.rounds.epoch_told() == st.ring->epoch)
     st.absences->end_round();

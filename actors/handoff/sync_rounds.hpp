@@ -28,6 +28,7 @@ public:
   /// Counts a report. @returns true if it ends the round; the peers are then to be told, and next_if_wanted() called.
   bool end_if_last();
   void next_if_wanted();
+  bool is_in_progress() const { return reports_due_ > 0; }
   /// Sends a peer what has changed, in messages that a slow link can carry. The last one has the times.
   void tell(node_id node, const sync_context::peer& to, activity own, std::string absences);
   /// Asks peers for an early round, for the sake of copies that wait for one.

@@ -26,6 +26,7 @@ void spawn_children(node_self self) {
     return child;
   };
   auto memory = load_handoff_memory(*o.store, *st.env->first_ring);
+  st.env->shared.write().has_cut_off_mark = memory.was_cut_off;
   auto directory =
       own_directory(*o.store, st.env->copy_id != 0 ? st.env->copy_id : st.env->incarnation, st.env->restored);
   st.env->shared.write().leases.begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(),

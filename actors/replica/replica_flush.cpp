@@ -27,6 +27,7 @@ void answer(replica_self self, size_t source, replica_answer a) {
     return;
   a.has_crossed = a.what == replica_answer::kind::ran &&
                   self->state.env->shared->formats.at(protocol::stored_format::transactions).is_enabled();
+  a.has_cut_off_mark = self->state.env->shared->has_cut_off_mark;
   s.bytes += a.data.size() + 64;
   if (s.out.answers.empty())
     s.out.answers.reserve(std::min(s.expected, replica_state::answers_per_message_max()));

@@ -59,6 +59,10 @@ struct shared_state {
   /// Writer: the root. Readers: the root, the ring manager.
   /// A proposed ring or an answer to a joining node must not name an address that the root has already replaced.
   address_table addresses;
+  /// True from before stored_number::cut_off is set until its clearing is on disk.
+  /// Writers: handoff, the root (at the start). Readers: replicas.
+  /// No replica may store a write behind the mark and acknowledge it without saying so.
+  std::atomic<bool> has_cut_off_mark{false};
 
   // All lanes draw on one resource.
 

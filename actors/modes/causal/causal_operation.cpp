@@ -285,6 +285,7 @@ void causal_operation::on_write_answer(node_id from, replica_answer& answer) {
   if (((is_given && answer.durable) || answer.what == replica_answer::kind::written) && may_ask(from)) {
     acked_ |= 1U << index_of(from);
     clock_lead_ = std::max(clock_lead_, answer.clock_lead);
+    met_cut_off_mark_ = met_cut_off_mark_ || answer.has_cut_off_mark;
   }
   eventual_operation::on_write_answer(from, answer);
   look_who_has_it();
@@ -299,6 +300,10 @@ void causal_operation::on_lost(node_id node) {
 bool causal_operation::is_everywhere() const {
   if (planted(bug::settled_by_two) && owners() > 2 && !others_may_answer())
     return true;
+  // A marked owner could lose the write in a power failure, and then serve without meeting the other zones.
+  auto is_remote = [this](node_id x) { return context_.peers.distances().is_remote(x); };
+  if (met_cut_off_mark_ && std::any_of(nodes_.begin(), nodes_.end(), is_remote))
+    return false;
   return all_have_it() && !is_outdated(context_.peers.ring());
 }
 

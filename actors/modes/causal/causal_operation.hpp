@@ -83,6 +83,7 @@ private:
   bool mentioned_ = false;              // That all have it.
   uint32_t acked_ = 0;                  // Bit i: nodes_[i] has the write.
   timestamp clock_lead_ = 0;            // The largest of their answers.
+  bool met_cut_off_mark_ = false;       // An answer had replica_answer::has_cut_off_mark.
   bool spans_rings_ = false;            // The acknowledgements may come from different sets of owners.
 };
 

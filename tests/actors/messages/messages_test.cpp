@@ -196,6 +196,17 @@ TEST_F(Messages, CarryProbesAndProgress) {
   EXPECT_EQ(told.probed_at(), std::chrono::seconds{9});
 }
 
+TEST_F(Messages, CarryTheCutOffMarkOnlyToNodesThatKnowIt) {
+  for (auto what : {replica_answer::kind::given, replica_answer::kind::written}) {
+    answer_batch x;
+    x.answers.emplace_back().what = what;
+    x.answers[0].has_cut_off_mark = true;
+    EXPECT_TRUE(round_trip(system_, x).answers.at(0).has_cut_off_mark);
+    x.version = first_with_sites - 1;
+    EXPECT_FALSE(round_trip(system_, x).answers.at(0).has_cut_off_mark);
+  }
+}
+
 TEST_F(Messages, OfferPiecesOnlyToNodesThatKnowThem) {
   replica_batch x;
   x.ops.emplace_back().what = replica_op::kind::run;

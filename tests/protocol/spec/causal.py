@@ -28,7 +28,8 @@ The class Sites adds a link that fails at any moment, and the power failure of a
 
 C9  After a cut, a site holds back the pages and deltas of the other one. It applies them when each of its owners has had a report that
     needed no further page. A session that stays at the site then never waits.
-C10 After a power failure, a site serves alone only if its disks say that it was cut off before.
+C10 After a power failure, a site serves alone only if its disks say that it was cut off before. That mark outlasts the cut
+    until the next sync. Meanwhile, sessions forget a write only if it is on those disks.
 
     causal.py            runs seeds, and then checks that leaving out any rule is caught
     causal.py SEED       replays one seed
@@ -69,6 +70,7 @@ LEAVE_OUT_AT_SITES = {
     "C9-site": "an owner does not wait for the others of its site",
     "C10": "a site serves alone after every power failure",
     "C10-recovering": "a site that still recovers notes the cut on its disks",
+    "C10-clearing": "acknowledgements let sessions forget a write while the disks still have the mark",
 }
 
 
@@ -486,7 +488,7 @@ class Sites:
             self.applied = {k: set(versions) for k, versions in self.disk.items()}
             self.recovers = not self.is_marked and self.without != "C10"
         elif dice < .45:
-            self.is_linked, self.is_marked = True, False
+            self.is_linked = True
         elif dice < .7 and self.is_linked:
             self.receive(key, self.far[key], "C9")
         elif self.is_linked:
@@ -496,7 +498,7 @@ class Sites:
     def check(self):
         newest = max(max(versions, default=0) for versions in self.applied.values())
         for key, versions in self.applied.items():
-            self.everywhere[key] |= versions
+            self.everywhere[key] |= self.disk[key] if self.is_marked and self.without != "C10-clearing" else versions
             assert self.recovers or self.everywhere[key] <= versions, f"{key}: served without a write that sessions have forgotten"
             assert all(v in versions for v in self.far[key] if v < newest), f"{key}: a reader of {newest} waits for the other site"
 
