@@ -236,6 +236,9 @@ void eventual_operation::on_owner_behind(node_id owner) {
 }
 
 void eventual_operation::on_reminder() {
+  review_held();
+  if (held_by_ != 0)
+    context_.remind(*this);
   if (!convergent_)
     return;
   if (convergent_->awaits_removal)

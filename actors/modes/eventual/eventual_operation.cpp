@@ -31,7 +31,7 @@ void eventual_operation::reset_nodes() {
   keep_nodes(owners_);
   holders_ = owners_;
   fallbacks_seen_ = 0;
-  incomplete_ = 0;
+  incomplete_ = held_by_ = must_apply_ = 0;
   refusal_.clear();
 }
 

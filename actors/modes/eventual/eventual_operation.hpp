@@ -120,6 +120,7 @@ private:
   protocol::write_set other_holders();
   void write_again(bool any_time);
   bool may_be_held_by(node_id to) const;
+  void review_held();
   void send_delta(node_id to) override;
   bool admit_spare_delta(node_id to) override;
   void reply_written() override;
@@ -206,6 +207,8 @@ private:
   bool zone_has_it_ = false;   // In this try, a local owner has answered.
   uint32_t incomplete_ = 0;    // Bit i: nodes_[i] has reported that its vnode is incomplete.
   bool met_full_disk_ = false; // A node has refused the write for lack of space.
+  uint32_t held_by_ = 0;       // Bit i: nodes_[i] holds the delta back, and the quorum may still need it.
+  uint32_t must_apply_ = 0;    // Bit i: nodes_[i] may no longer hold it back.
   std::string refusal_;        // The reason that a node gave for its refusal.
 
   protocol::monotonic asked_at_{}; // When the read began, or the deltas were sent.

@@ -104,16 +104,23 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     amend_newer(answer.data);
   } else if (answer.what == kind::refused && answer.status == errc::behind && convergent_) {
     put_->has_dot() ? on_owner_behind(from) : on_dot_source_behind(from);
+  } else if (is_held && !put_->replied() && may_ask(from) && context_.peers.distances().is_remote(from) &&
+             (must_apply_ >> index_of(from) & 1) == 0) {
+    if (held_by_ == 0)
+      context_.remind(*this);
+    held_by_ |= 1U << index_of(from);
   } else if (answer.what == kind::refused) {
     if (answer.status == errc::clock_skew)
       put_->ahead(from, answer.time, *this);
     else // Who lacks what is to be amended gives no dot; another may.
       put_->refused(from, amends() && answer.status == errc::behind ? errc::incomplete : answer.status, *this);
   }
+  review_held();
 }
 
 void eventual_operation::send_put(node_id to, timestamp after, bool any_time) {
   asked_epoch_ = epoch_;
+  held_by_ = must_apply_ = 0;
   if (after == 0)
     at_ = any_time ? stage::writing_at_any_time : stage::writing;
   else
@@ -167,13 +174,31 @@ bool eventual_operation::may_be_held_by(node_id to) const {
          zone_suffices(peers.ring().also_written(partition, *bucket), true);
 }
 
+/// The quorum counts on an owner that holds the delta back until the reply. If a local owner is lost or stays silent,
+/// the holding owner gets the delta again and has to apply it.
+void eventual_operation::review_held() {
+  for (size_t i = 0; held_by_ != 0 && i < nodes_.size(); ++i) {
+    if ((held_by_ >> i & 1) == 0)
+      continue;
+    auto owner = nodes_[i];
+    if (put_->replied() || put_->is_spare(owner) || !context_.peers.reachable(owner)) {
+      held_by_ &= ~(1U << i);
+      put_->refused(owner, errc::busy, *this);
+    } else if (!may_be_held_by(owner) || context_.now - asked_at_ > context_.env->config.write_timeout / 4) {
+      held_by_ &= ~(1U << i);
+      must_apply_ |= 1U << i;
+      send_delta(owner);
+    }
+  }
+}
+
 void eventual_operation::send_delta(node_id to) {
   replica_op op;
   op.what = replica_op::kind::apply;
   op.any_time = at_ == stage::writing_at_any_time || at_ == stage::writing_again_at_any_time;
   op.key = request.key;
   op.only_in_order = convergent_ && convergent_->lagging.count(to) == 0;
-  op.may_be_held = may_be_held_by(to);
+  op.may_be_held = may_be_held_by(to) && (must_apply_ >> index_of(to) & 1) == 0;
   op.data = delta_;
   op.dot_replica = given_.replica;
   op.dot_counter = given_.counter;
