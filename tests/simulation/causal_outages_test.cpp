@@ -36,6 +36,7 @@ struct outage_world : small_world {
     client_request r;
     r.what = what;
     r.key = key;
+    r.write = write_quorum;
     r.value = what == client_request::kind::put ? "v" : "";
     r.read_first = what == client_request::kind::remove ||
                    (what == client_request::kind::put && cluster().buckets[0].conflict != conflict_rule::lww);
@@ -79,6 +80,8 @@ struct outage_world : small_world {
       }
     run(seconds{7});
   }
+
+  protocol::quorum_level write_quorum;
 };
 
 TEST(VacatedOwners, DeliverTheWritesThatTheyTrimmedFromTheirLogs) {
@@ -294,6 +297,54 @@ TEST(CausalOutages, ASiteRecoversAloneOnlyIfTheCutCameBeforeThePowerFailure) {
       EXPECT_EQ(w.get(older, 4, "first") == errc::ok, is_cut_first);
     }
   }
+}
+
+TEST(CausalOutages, SessionsKeepAWriteThatASiteTookBeforeTheEndOfItsCutWasOnDisk) {
+  two_sites w{conflict_rule::lww};
+  w.cut_link();
+  w.run(seconds{7});
+  for (size_t node = 3; node < 6; ++node)
+    w.hang_disk(node, seconds{6});
+  w.heal_all();
+  w.run(seconds{4});
+  w.write_quorum = protocol::quorum_level::parse("all").value();
+  session from_east, from_west;
+  ASSERT_EQ(w.put(from_east, 0, "east"), errc::ok);
+  ASSERT_EQ(w.put(from_west, 3, "west"), errc::ok);
+  w.cut_link();
+  w.restart_west_after_power_failure();
+  EXPECT_EQ(w.get(from_east, 4, "east"), errc::unseen);
+  EXPECT_EQ(w.get(from_west, 4, "west"), errc::unseen);
+  w.heal_all();
+  w.run(seconds{10});
+  EXPECT_EQ(w.get(from_west, 4, "west"), errc::ok);
+  session later;
+  EXPECT_EQ(w.put(later, 3, "later"), errc::ok);
+  EXPECT_EQ(later.seen().writes(), 0U) << "acknowledgements count again";
+}
+
+TEST(CausalOutages, AHeldWriteGetsItsQuorumAtTheOtherSiteIfALocalOwnerFails) {
+  for (auto rule : all_rules)
+    for (auto dies : {true, false}) {
+      auto o = two_sites::with_zones(rule);
+      o.cluster.buckets[0].w = 2;
+      outage_world w{std::move(o)};
+      auto owners = w.owners(0, "k");
+      std::sort(owners.begin(), owners.end());
+      cut_off(w, {0, 1, 2});
+      w.run(seconds{7});
+      w.heal_all();
+      cut_off(w, {3 - owners[0] - owners[1]}, {3, 4, 5}); // The hold lasts while the sites hear different members.
+      w.run(seconds{4});
+      session author;
+      ASSERT_EQ(w.put(author, owners[0], "{k}held"), errc::ok);
+      w.run(seconds{1});
+      ASSERT_EQ(keys_of(w, owners[2]), 0U);
+      w.pause(owners[1], seconds{5});
+      if (dies)
+        w.after(std::chrono::milliseconds{150}, [&] { w.crash_process(owners[1]); });
+      EXPECT_EQ(w.put(author, owners[0], "k"), errc::ok) << "dies: " << dies;
+    }
 }
 
 } // namespace
