@@ -51,7 +51,7 @@ void sync_planner::gaps_may_fill() {
 }
 
 /// What is on its way may fill a gap, and what is not told yet. So they must have been there for long, with every
-/// member up, and after that all have told once more what they have.
+/// member up, and after that all have told once more what they have, by a ring with the present owners.
 void sync_planner::plan_closing(own_vnode& v, std::chrono::nanoseconds now, sync_plan& out) const {
   auto gaps = gaps_of_all(v);
   if (!gaps)
@@ -69,7 +69,7 @@ void sync_planner::plan_closing(own_vnode& v, std::chrono::nanoseconds now, sync
   if (!v.missing->asked)
     v.missing->asked = asked_;
   for (const auto& m : ring_->members)
-    if (m.id != self_ && !has_told_since(m.id, v.missing->asked))
+    if (m.id != self_ && !has_told_since(m.id, v.missing->asked, ring_->since_of(v.note.id.partition)))
       return;
   closing_task task{v.note.id, {}};
   for (auto r : v.missing->dots.ranges()) {

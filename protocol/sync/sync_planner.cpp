@@ -283,17 +283,21 @@ bool sync_planner::has_news_for(node_id peer, vnode_id vnode, const dot_clock& c
   return note != nullptr && note->gives() && !clock.covers(note->clock);
 }
 
+/// A peer's time counts only if the peer has reported all its writes up to that time. By an outdated ring it reports
+/// nothing to new owners, and may still take old writes from a fenced member.
 std::optional<sync_planner::times> sync_planner::floor() const {
   times result{UINT64_MAX, UINT64_MAX};
-  auto fencing = ring_->last_fencing();
+  auto epoch_min = ring_->last_fencing();
+  for (auto since : ring_->since)
+    epoch_min = std::max(epoch_min, since);
   for (const auto& m : ring_->members) {
     if (is_fenced(m.id))
       continue;
-    if (auto p = peers_.find(m.id); p != peers_.end() && p->second.epoch < fencing)
-      return std::nullopt; // This peer may still take old writes from the fenced member.
     if ((planted(bug::absent_forgotten) || (planted(bug::floor_skips_vacated) && m.is_vacated())) && m.id != self_ &&
         !is_linked(m.id))
       continue;
+    if (auto p = peers_.find(m.id); p != peers_.end() && p->second.epoch < epoch_min)
+      return std::nullopt;
     auto t = times_.find(m.id);
     if (t == times_.end())
       return std::nullopt;

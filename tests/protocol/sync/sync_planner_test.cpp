@@ -67,6 +67,13 @@ protected:
     joint.since = {2};
     return std::make_shared<const ring>(joint);
   }
+  /// The owners a, b and c have had the partition since epoch 5.
+  static ring_ptr moved_ring() {
+    auto moved = *make_ring();
+    moved.epoch = 6;
+    moved.since = {5};
+    return std::make_shared<const ring>(moved);
+  }
   void second_owner_comes(dot_clock known) {
     planner.linked(node_id{4});
     planner.begin_mirror(node_id{4}, 1);
@@ -749,6 +756,28 @@ TEST_F(SyncPlanner, AMemberThatWasNotHeardHoldsTheHorizonBack) {
   EXPECT_EQ(plan.expired_ms, 1U);
 }
 
+// Node d may have a write that lost to a tombstone. It reports that write only once it knows that node a is an owner.
+TEST_F(SyncPlanner, AMemberWithOutdatedOwnersHoldsTheHorizonBack) {
+  planner.on_ring(moved_ring());
+  auto all = clock({{ra, 1, 2}});
+  planner.set_own(owner(all), {true, false, false});
+  planner.set_peer(b, owner(all));
+  planner.set_peer(c, owner(all));
+  times(50);
+  auto horizon_at = [this](uint64_t epoch) {
+    planner.set_peer_time(d, 50, 1, 0, epoch);
+    timestamp horizon = 0;
+    for (int round = 0; round < 3; ++round)
+      for (const auto& task : planner.plan(now).settles)
+        horizon = task.horizon;
+    return horizon;
+  };
+  EXPECT_EQ(horizon_at(4), 0U);
+  EXPECT_EQ(planner.settled_here().until, 0U);
+  EXPECT_EQ(horizon_at(5), 50U);
+  EXPECT_EQ(planner.settled_here().until, 50U);
+}
+
 TEST_F(SyncPlanner, AMemberThatIsDownHoldsTheHorizonAtItsLastTime) {
   auto all = clock({{ra, 1, 2}});
   planner.set_own(owner(all), {true, false, false});
@@ -979,6 +1008,18 @@ protected:
   static constexpr auto later = now + sync_planner::lost_after_least;
   dot_clock with_gap = clock({{rd, 1, 3}, {rd, 5, 5}});
 };
+
+TEST_F(LostWrites, AreNotConfirmedByAMemberWithOutdatedOwners) {
+  planner.on_ring(moved_ring());
+  auto overdue = now + sync_planner::lost_after_least;
+  planner.plan(now);
+  planner.plan(overdue);
+  answers();
+  planner.set_peer_time(d, 1, 1, planner.ask(), 4);
+  EXPECT_TRUE(closed(overdue).empty());
+  planner.set_peer_time(d, 1, 1, planner.ask(), 5);
+  EXPECT_FALSE(closed(overdue).empty());
+}
 
 TEST_F(LostWrites, AreClosedWhenNobodyHasHadThemForLong) {
   EXPECT_TRUE(closed_at(now).empty());
