@@ -24,6 +24,8 @@ void scrubber::end_scrub(bool cancelled) {
   job_.cancelled = cancelled;
   job_.rest = nullptr;
   job_.due.clear();
+  if (!job_.by_itself)
+    result_kept_until_ = ctx_.now() + scrub_result_kept;
   auto summary =
       fmt::format("scrub {}: {} of {} vnodes compared ({} not with all owners), {} keys, {} differed, {} repaired, "
                   "{} busy",
@@ -162,6 +164,8 @@ void scrubber::start(const handoff_memory& memory) {
 
 void scrubber::begin_scrub_if_due() {
   auto now = ctx_.now();
+  if (now < result_kept_until_)
+    return;
   if (gap_scrub_.due() && !job_.running &&
       gap_scrub_.begins(is_upgraded_and_in_sync(), ctx_.ring->epoch, now.time_since_epoch()))
     begin_scrub({}, true, true);

@@ -22,6 +22,8 @@ public:
   static constexpr std::chrono::minutes scrub_first{10};   ///< The earliest scrub after a start.
   static constexpr std::chrono::hours scrub_noted{1};      ///< A new directory counts as scrubbed at this age.
   static constexpr std::chrono::hours scrub_postponed{24}; ///< The longest wait for members that are down.
+  /// No scheduled scrub replaces the result of a requested one for this long, because clients poll for it.
+  static constexpr std::chrono::seconds scrub_result_kept{5};
 
   explicit scrubber(sync_context& context) : ctx_(context) {}
   void start(const handoff_memory& memory);
@@ -82,7 +84,7 @@ private:
   sync_context& ctx_;
   scrub_job job_;
   std::optional<uint64_t> scrubbed_ms_; // When the last scrub ended, by the wall clock. It is persisted.
-  sync_context::time_point begun_;
+  sync_context::time_point begun_, result_kept_until_;
   std::optional<sync_context::time_point> scrub_due_; // Nothing: scrubs run only on request.
   protocol::upgrade_scrub gap_scrub_;
   uint64_t scrub_keys_ = 0, scrub_ranges_ = 0, scrub_differences_ = 0, scrub_repaired_ = 0, scrub_busy_ = 0;

@@ -217,7 +217,13 @@ TEST_F(Scrubs, BeginByThemselvesWhenTheLastOneWasLongAgo) {
   c_.link_all();
   c_.run_for(milliseconds{60'000});
   EXPECT_EQ(order(0, kind::status)["state"], "none") << "its peers have to be heard first";
-  c_.run_for(milliseconds{600'000});
+  c_.run_for(milliseconds{520'000});
+  for (int i = 0; i < 10; ++i) { // The scheduled scrub becomes due meanwhile.
+    auto id = order(0, kind::start, bucket_id{0})["id"];
+    c_.run_for(milliseconds{4000});
+    EXPECT_EQ(order(0, kind::status)["id"], id) << "the client must be able to fetch its result";
+  }
+  c_.run_for(milliseconds{40'000});
   auto status = order(0, kind::status);
   EXPECT_EQ(status["state"], "finished");
   EXPECT_EQ(status["by_itself"], true);
