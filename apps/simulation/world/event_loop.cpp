@@ -21,13 +21,13 @@ event_loop::config::config() {
 }
 
 event_loop::event_loop(random_stream& random, size_t nodes) : random_(random), system_(config_), nodes_(nodes) {
-  origin_ = clock().now();
+  origin_ = clock_.now();
 }
 
 void event_loop::wind_up() {
   events_ = {};
-  scheduler().run();
-  clock().cancel_all();
+  scheduler_.run();
+  clock_.cancel_all();
 }
 
 void event_loop::after(sim_time delay, std::function<void()> what) {
@@ -46,18 +46,18 @@ bool event_loop::run_until(sim_time until, const std::function<bool()>& ended) {
       continue;
     }
     steps_here_ = 0;
-    auto& timers = clock().schedule();
+    auto& timers = clock_.schedule();
     auto timer = timers.empty() ? sim_time::max() : timers.begin()->first - origin_;
     auto own = events_.empty() ? sim_time::max() : events_.top().at;
     if (std::min(timer, own) > until) {
-      clock().current_time = origin_ + until;
+      clock_.current_time = origin_ + until;
       return true;
     }
     if (own > timer) {
-      clock().trigger_timeout();
+      clock_.trigger_timeout();
       continue;
     }
-    clock().current_time = std::max(clock().current_time, origin_ + own);
+    clock_.current_time = std::max(clock_.current_time, origin_ + own);
     auto what = std::move(const_cast<event&>(events_.top()).what);
     events_.pop();
     what();
@@ -67,7 +67,7 @@ bool event_loop::run_until(sim_time until, const std::function<bool()>& ended) {
 
 /// One message of one actor, any that can run. @returns false if none can.
 bool event_loop::step() {
-  auto& jobs = scheduler().jobs;
+  auto& jobs = scheduler_.jobs;
   while (!jobs.empty()) {
     std::swap(jobs.front(), jobs[random_.below(jobs.size())]);
     if (act(jobs.front()))
@@ -78,10 +78,10 @@ bool event_loop::step() {
 
 /// @param job the first in the queue. @returns false if it cannot run now; then it waits elsewhere.
 bool event_loop::act(caf::resumable* job) {
-  auto& jobs = scheduler().jobs;
+  auto& jobs = scheduler_.jobs;
   auto owner = owners_.find(id_of(job));
   if (owner == owners_.end()) {
-    scheduler().run_once();
+    scheduler_.run_once();
     return true;
   }
   auto [id, index] = *owner;
@@ -104,7 +104,7 @@ bool event_loop::act(caf::resumable* job) {
   }
   auto before = system_.latest_actor_id();
   acting_ = id;
-  scheduler().run_once();
+  scheduler_.run_once();
   if (n.busy_one_in > 0 && random_.one_in(n.busy_one_in))
     block(sim_time{random_.below(static_cast<uint64_t>(n.busy_up_to.count()))});
   acting_ = 0;
@@ -117,7 +117,7 @@ void event_loop::unpark(caf::actor_id id) {
   auto found = parked_.find(id);
   if (found == parked_.end())
     return;
-  scheduler().jobs.push_back(found->second);
+  scheduler_.jobs.push_back(found->second);
   parked_.erase(found);
 }
 
@@ -132,7 +132,7 @@ caf::actor event_loop::start(size_t node, const std::function<caf::actor()>& spa
   auto before = system_.latest_actor_id();
   auto root = spawn();
   own_new_actors(before, node);
-  scheduler().run_jobs_filtered([id = root.id()](caf::resumable* job) { return id_of(job) == id; });
+  scheduler_.run_jobs_filtered([id = root.id()](caf::resumable* job) { return id_of(job) == id; });
   own_new_actors(before, node);
   return root;
 }
@@ -146,7 +146,7 @@ void event_loop::kill(size_t node, std::vector<caf::actor> actors) {
     caf::anon_send_exit(a, caf::exit_reason::kill);
   }
   actors.clear();
-  scheduler().run_jobs_filtered([this, node](caf::resumable* job) {
+  scheduler_.run_jobs_filtered([this, node](caf::resumable* job) {
     auto owner = owners_.find(id_of(job));
     return owner != owners_.end() && owner->second == node;
   });
@@ -158,7 +158,7 @@ void event_loop::go_on(size_t node) {
   auto& n = nodes_[node];
   n.stopped = false;
   for (auto* job : n.held)
-    scheduler().jobs.push_back(job);
+    scheduler_.jobs.push_back(job);
   n.held.clear();
 }
 

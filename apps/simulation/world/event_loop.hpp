@@ -26,7 +26,7 @@ public:
   void wind_up();
 
   caf::actor_system& system() { return system_; }
-  sim_time now() const { return clock().now() - origin_; }
+  sim_time now() const { return clock_.current_time - origin_; }
   /// Runs `what` at now() + `delay`, between two steps. Events at one time run in the order they were scheduled.
   void after(sim_time delay, std::function<void()> what);
   /// Runs `what` when the node's actors have made `steps` steps more, between two of them. One per node: a new one
@@ -72,10 +72,6 @@ private:
     std::function<void()> when_done; // Empty: nothing is to happen.
   };
 
-  caf::scheduler::test_coordinator& scheduler() {
-    return static_cast<caf::scheduler::test_coordinator&>(system_.scheduler());
-  }
-  caf::detail::test_actor_clock& clock() const { return const_cast<event_loop&>(*this).scheduler().clock(); }
   bool step();
   bool act(caf::resumable* job);
   void unpark(caf::actor_id id);
@@ -84,6 +80,8 @@ private:
   random_stream& random_;
   config config_;
   caf::actor_system system_;
+  caf::scheduler::test_coordinator& scheduler_ = static_cast<caf::scheduler::test_coordinator&>(system_.scheduler());
+  caf::detail::test_actor_clock& clock_ = scheduler_.clock();
   caf::detail::test_actor_clock::time_point origin_;
   std::priority_queue<event> events_;
   uint64_t next_event_ = 0;
