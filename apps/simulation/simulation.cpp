@@ -12,6 +12,7 @@
 #include "apps/simulation/checkers/time_watch.hpp"
 #include "apps/simulation/faults/damage.hpp"
 #include "apps/simulation/faults/faults.hpp"
+#include "apps/simulation/faults/sharded_drills.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/settling.hpp"
 #include "apps/simulation/sites/site_drills.hpp"
@@ -148,6 +149,9 @@ public:
     else if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
              options_.seed % 3 == 0 && settling_.partitions_recover())
       check_beside_busy_partition(world_, seeds_.split());
+    if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
+        options_.faults.count(fault_kind::holdup) > 0)
+      run_sharded_drill(world_, options_.seed);
   }
 
   run_result result() {
