@@ -301,10 +301,11 @@ void request_table::add_write_deadline(uint64_t id, monotonic start) {
 }
 
 void request_table::hedge_later(const operation& from, monotonic since, bool soon) {
+  constexpr std::chrono::seconds late_max{1}; // Probes must reach a primary before it gives up a waiting request.
   if (soon)
     hedges_.push_back({since + patience_, from.id});
   else
-    late_hedges_.push_back({since + monotonic{env->config.read_timeout} / 4, from.id});
+    late_hedges_.push_back({since + std::min<monotonic>(monotonic{env->config.read_timeout} / 4, late_max), from.id});
 }
 
 void request_table::remind(const operation& from) { reminders_.push_back({now + reminder_delay, from.id}); }

@@ -34,7 +34,8 @@ struct waiting_request {
 class waiting_requests {
 public:
   using lines = std::map<vnode_id, std::set<uint64_t>>;
-  static constexpr tunable_time wait_max{std::chrono::milliseconds{4500}, 500, 3000};
+  /// Even the least value must leave time for the report of a delay, and for the first probe.
+  static constexpr tunable_time wait_max{std::chrono::milliseconds{4500}, 1200, 3000};
   /// Beyond this, further requests are refused.
   static constexpr tunable<size_t> bytes_max{size_t{256} << 20, 1, 4000, limit_kind::overload};
 
