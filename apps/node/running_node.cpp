@@ -360,7 +360,7 @@ void running_node::stop(bool has_served) {
                peers_until = now + std::chrono::minutes{1};
                return true;
              });
-  env_->shared.write().awaited.locked()->begin_stop();
+  env_->shared.write().awaited.locked()->begin_stop(env_->own_time());
   if (has_served)
     send_clients_away();
   clients_.stop();

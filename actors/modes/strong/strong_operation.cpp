@@ -236,7 +236,10 @@ bool strong_operation::has_client_left() {
 }
 
 void strong_operation::probe() {
-  auto stops = context_.env->shared->awaited.locked()->note(false, context_.env->own_time()).stops;
+  // A wait for locks mostly ends soon. The gateway closes its connections three seconds after the stop has begun.
+  constexpr std::chrono::milliseconds stop_patience{2300};
+  auto since = context_.env->shared->awaited.locked()->stops_since();
+  auto stops = since && (long_at_ || context_.env->own_time() >= *since + stop_patience);
   if (stops && not_sent_again_ == nullptr && !pushes_back(request)) // The stop waits for push-backs.
     return abandon("this node is stopping");
   // Thousands of workers may wait at once, and frequent probes would cost more than their pops.

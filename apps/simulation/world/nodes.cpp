@@ -12,6 +12,11 @@ namespace crema::simulation {
 
 namespace {
 
+/// Each node's clock has its own origin. @param rate in thousandths.
+lease_instant own_time_of_node(size_t n, int64_t rate, sim_time now) {
+  return lease_instant{std::chrono::hours{n}} + sim_time{now.count() / 1000 * rate};
+}
+
 /// Who was removed starts once more if too few of the others may know that.
 std::optional<node_id> id_in(const protocol::ring& ring, const std::string& name) {
   if (const auto* member = ring.find(name))
@@ -227,9 +232,7 @@ void world::impl::start(size_t n) {
   x.disks = env->shared.pointer_to(shared.disks);
   env->wall_micros = [clock = x.clock] { return clock->now(); };
   // The host has been suspended, so code that compares this clock with that of the actors fails in a short run.
-  env->own_time = [this, rate = own_rate(n), slept = std::chrono::hours{n}] {
-    return lease_instant{slept} + sim_time{now().count() / 1000 * rate};
-  };
+  env->own_time = [this, n, rate = own_rate(n)] { return own_time_of_node(n, rate, now()); };
   auto log = [this, n, life = x.life](const std::string& text, bool shown) {
     on_log(text, shown && nodes[n].life == life);
   };
@@ -332,7 +335,7 @@ void world::impl::stop(size_t n, std::optional<sim_time> drains_for) {
     return;
   note(name(n) + " is told to stop");
   x.drained = true;
-  x.awaited->locked()->begin_stop();
+  x.awaited->locked()->begin_stop(own_time_of_node(n, own_rate(n), now()));
   caf::anon_send(x.root, stop_soon{});
   after(drains_for ? *drains_for : std::chrono::milliseconds{random.one_in(2) ? 0 : random.below(1000)},
         [this, n, life = x.life, since = now()] { dismiss_clients(n, life, since); });

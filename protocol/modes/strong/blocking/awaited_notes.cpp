@@ -28,7 +28,8 @@ bool awaited_notes::is_busy(lease_instant now) const {
 }
 
 awaited_note awaited_notes::note(bool is_drained, lease_instant now) const {
-  return {client_, settled_below(), stops_, (is_drained && is_busy(now)) || settled_below() < opened_before_stop_};
+  return {client_, settled_below(), stops_since_.has_value(),
+          (is_drained && is_busy(now)) || settled_below() < opened_before_stop_};
 }
 
 bool awaited_notes::prepare_removal(bool leaves, lease_instant now) {

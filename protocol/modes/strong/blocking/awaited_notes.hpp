@@ -56,7 +56,8 @@ public:
   std::shared_ptr<void> hold() const { return hold_; }
   /// True while a request is open, or a push-back may follow.
   bool is_busy(lease_instant now) const;
-  void begin_stop() { stops_ = true; }
+  void begin_stop(lease_instant now) { stops_since_ = now; }
+  std::optional<lease_instant> stops_since() const { return stops_since_; }
 
   /// A node that has been removed cannot ask for outcomes, so a member that leaves first stops taking pops.
   /// @param leaves the member has handed over its data. @returns true if it may be removed now.
@@ -91,10 +92,10 @@ private:
   uint64_t client_ = 0, next_ = first_awaited_number;
   std::set<uint64_t> open_;
   std::map<vnode_id, std::set<uint64_t>> by_partition_;
-  std::optional<lease_instant> last_closed_, leaves_since_;
+  std::optional<lease_instant> last_closed_, leaves_since_, stops_since_;
   std::shared_ptr<void> hold_ = std::make_shared<char>();
   uint64_t opened_before_stop_ = 0; // `next_` when a peer was last heard to begin its stop.
-  bool takes_pops_ = true, stops_ = false;
+  bool takes_pops_ = true;
   std::map<node_id, heard_note> peers_;
   std::map<node_id, std::shared_ptr<void>> answer_holds_;
 };

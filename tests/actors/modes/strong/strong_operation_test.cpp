@@ -32,6 +32,7 @@ protected:
     ring->roles[{0, 0}] = {1, 1, primary, {self, primary}};
     x->first_ring = first_ring = ring;
     x->shared = shared;
+    settings = &x->config;
     transactions = &shared.write().formats.at(protocol::stored_format::transactions);
     table = std::make_unique<request_table>(x, port);
     table->on_node(self, true, "heard");
@@ -107,6 +108,7 @@ protected:
   protocol::ring_ptr first_ring;
   recording_port port;
   protocol::monotonic now{std::chrono::seconds{1}};
+  config::cluster_config* settings = nullptr;
   format_gate* transactions = nullptr;
   std::unique_ptr<request_table> table;
 };
@@ -160,6 +162,25 @@ TEST_F(StrongOperation, OutlastsItsDeadlineOnlyWhileProbesAreAnswered) {
   EXPECT_EQ(port.sent.size(), sent) << "the reply to the first copy may have been forgotten";
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_TRUE(port.replies.front().outcome_unknown);
+}
+
+TEST_F(StrongOperation, ProbesInTimeUnderALongReadTimeout) {
+  settings->read_timeout = std::chrono::minutes{1};
+  ask(false);
+  report_progress(false);
+  table->on_time(now += std::chrono::seconds{2});
+  EXPECT_EQ(port.sent.back().second.what, kind::probe);
+}
+
+TEST_F(StrongOperation, KeepsWaitingForLocksDuringMostOfAStop) {
+  ask(false);
+  shared.write().awaited.locked()->begin_stop(lease_instant{now + slept});
+  for (auto expected : {kind::probe, kind::probe, kind::run}) {
+    report_progress(false);
+    table->on_time(now += milliseconds{900});
+    ASSERT_EQ(port.sent.back().second.what, expected);
+  }
+  EXPECT_EQ(port.sent.back().second.data, protocol::strong::internal::inquiry());
 }
 
 TEST_F(StrongOperation, WaitsForALongCommitButSendsNoCopyAfterItsDeadline) {

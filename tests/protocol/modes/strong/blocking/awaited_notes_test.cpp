@@ -48,7 +48,7 @@ TEST_F(AwaitedNotes, ALaterProcessOfTheNodeSettlesAllRepliesOfEarlierOnes) {
 
 TEST_F(AwaitedNotes, ANodeThatStopsIsNeededForThePopsThatWereOpenThen) {
   auto before = own.open({});
-  peer.begin_stop();
+  peer.begin_stop({});
   EXPECT_TRUE(own.hear(node_id{4}, peer.note(true, lease_instant{1s}), lease_instant{1s}));
   EXPECT_FALSE(own.hear(node_id{4}, peer.note(true, lease_instant{1s}), lease_instant{1s}));
   own.open({});
