@@ -28,6 +28,7 @@ void round_operation::next_round() {
   counts_.repeated += rounds_++ > 0 ? 1 : 0;
   round_began_ = context_.env->own_time();
   has_newer_value_ = false;
+  deadlines_ = {};
   auto& pieces = read_->pieces();
   open_pieces_ = pieces.size();
   if (!std::all_of(pieces.begin(), pieces.end(), [this](piece& x) { return place(x); }))
@@ -125,7 +126,7 @@ void round_operation::on_answer(node_id from, replica_answer answer) {
     return next_round();
   if (answered || open_pieces_ > 0)
     return;
-  if (has_newer_value_)
+  if (has_newer_value_ || deadlines_.overlap())
     return next_round();
   auto joined = read_ ? read_->join_replies() : std::nullopt;
   if (!joined)
@@ -147,6 +148,7 @@ bool round_operation::take_results(protocol::byte_reader& in, part& asked) {
       continue;
     assert(open_pieces_ > 0);
     --open_pieces_;
+    deadlines_.merge(told.deadlines);
     if (!told.predates(elapsed))
       has_newer_value_ = true;
     else if (!protocol::planted(protocol::bug::round_keeps_answers) || x.asks->reply.empty())

@@ -63,6 +63,7 @@ private:
   std::forward_list<std::string> answers_; // The replies of the pieces point into these.
   size_t open_pieces_ = 0;
   lease_instant round_began_{};
+  protocol::strong::expiry_bounds deadlines_;
   bool has_newer_value_ = false; // A result may have been committed after the round began.
   uint8_t rounds_ = 0;
 };

@@ -100,6 +100,8 @@ result<void> round_reader::read_one(part& x, const protocol::strong::round_quest
     return fail(what.is_permitted ? errc::behind : errc::late, "a key may be changing");
   auto encoded = found ? protocol::strong::encode(found->told) : std::string{};
   told.reply = encoded;
+  if (found)
+    told.deadlines = found->deadlines;
   if (primary != nullptr && primary->serves()) {
     auto& leader = primary->leader();
     if (found && what.known < found->newest)

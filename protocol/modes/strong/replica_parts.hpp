@@ -96,6 +96,12 @@ struct replica_parts {
     static_assert(stored_formats[stored_format::periods].first_version == first_with_lock_modes);
     return support_of(stored_format::periods) != commands::collection_support::refused;
   }
+  /// No key or field has expired here by a later time. An attempt may have used the faster clock of another node.
+  wall_time expiry_time(wall_time wall) {
+    if (wall.confirmed && last_expired > wall.ms + wall_time::clocks_apart_ms) // The clocks were set back.
+      last_expired = 0;
+    return {std::max(wall.ms, last_expired), wall.confirmed};
+  }
   /// The options of the next request, whose random choices differ from those of the last.
   commands::keyspace_options next_options() {
     auto next = options();
@@ -149,7 +155,8 @@ struct replica_parts {
   /// Counters for ids. They never start again, because a node can lead twice in one term.
   uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0, attempt_ids = 0, grant_ids = 0;
   uint64_t check_round = 0;
-  bool is_damaged = false; ///< It has lost a vote as the primary, and takes a copy from the next one.
+  bool is_damaged = false;    ///< It has lost a vote as the primary, and takes a copy from the next one.
+  expiry_ms last_expired = 0; ///< In a sharded bucket, no request has carried out a later deadline.
 };
 
 } // namespace crema::protocol::strong

@@ -24,6 +24,8 @@ public:
     budget_.before_read();
     auto object = store_.read(key);
     auto x = decode_lww(object);
+    if (!x || type_of(*x) == commands::value_type::hash)
+      deadlines_.passed = wall_.ms + margin_ms_ - 1;
     if (!x) {
       if (!planted(bug::round_ignores_removal))
         note(removals_.last_of(key));
@@ -31,6 +33,7 @@ public:
     }
     auto changes_at = planted(bug::backup_ignores_field_deadlines) ? x->expires_at : deadlines_of(*x).changes_at;
     sure_ = sure_ && !is_near(changes_at);
+    deadlines_.merge({0, changes_at});
     note({x->id.replica, x->id.counter});
     return entry_of(*x);
   }
@@ -49,6 +52,7 @@ public:
   work_meter& meter() override { return budget_; }
   bool sure() const { return (sure_ && newest_ <= committed_) || planted(bug::reads_uncommitted); }
   position newest() const { return newest_; }
+  expiry_bounds deadlines() const { return deadlines_; }
 
 private:
   void note(position changed) { newest_ = std::max(newest_, changed); }
@@ -63,6 +67,7 @@ private:
   position committed_, newest_;
   wall_time wall_;
   uint64_t margin_ms_;
+  expiry_bounds deadlines_;
   bool sure_ = true;
 };
 
@@ -96,7 +101,7 @@ std::optional<stamped_reply> read_stamped(replica_parts& replica, const request&
   uses.record();
   auto all = replies.take();
   return stamped_reply{std::move(x.transaction ? all : all.items.front()),
-                       planted(bug::round_reads_newer_key) ? position{} : stored.newest()};
+                       planted(bug::round_reads_newer_key) ? position{} : stored.newest(), stored.deadlines()};
 }
 
 } // namespace crema::protocol::strong

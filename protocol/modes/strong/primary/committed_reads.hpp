@@ -2,6 +2,7 @@
 // commits nothing without that owner for a while. So both have every change that a client may know of.
 #pragma once
 
+#include "protocol/modes/strong/expiry/expiry_bounds.hpp"
 #include "protocol/modes/strong/replica_parts.hpp"
 #include "protocol/modes/strong/request_budget.hpp"
 
@@ -15,6 +16,7 @@ std::optional<reply> read_at(replica_parts& replica, const request& x, position 
 struct stamped_reply {
   reply told;
   position newest; ///< No later entry has changed the keys that were read.
+  expiry_bounds deadlines{};
 };
 /// As read_at(). @param margin_ms a key or field that expires sooner counts as changed.
 std::optional<stamped_reply> read_stamped(replica_parts& replica, const request& x, position committed, wall_time wall,

@@ -266,7 +266,10 @@ void execution::expire(const std::string& key, std::optional<entry>& x) {
     return;
   if (role_ != role::trial && !planted(bug::locked_key_expires))
     all_.locks.check_write(key);
-  if (has_passed(deadlines.ends_at)) {
+  auto ends = has_passed(deadlines.ends_at);
+  if (!all_.replica.settings.is_whole_bucket())
+    all_.replica.last_expired = std::max(all_.replica.last_expired, ends ? deadlines.ends_at : wall_.ms);
+  if (ends) {
     if (!planted(bug::expiry_not_logged))
       all_.remove_expired(key, *x);
     x.reset();

@@ -87,7 +87,7 @@ std::variant<execution::outcome, wait_reason> primary::execute_here(const client
     return wait_reason::eviction;
   if (room == room_verdict::split)
     return execution::outcome{}; // Its gateway then sends the commands one by one.
-  auto done = execution{keys_, wall, budget, evictor_.pipeline_bytes_max()}.run(
+  auto done = execution{keys_, replica_.expiry_time(wall), budget, evictor_.pipeline_bytes_max()}.run(
       what, leader_.full_disks(now), room == room_verdict::refuse, was_blocked);
   if (done.changed && !was_blocked)
     evictor_.after_write(what, wall);

@@ -1,5 +1,6 @@
 //   question  varint partition | varint term | varint index | u8 permitted | varint backup
-//   result    bytes reply | u8 1: age, 2: committed | [varint age in ns] | [varint term | varint index | varint ms]
+//   result    bytes reply | u8 1: age, 2: committed, 4: deadlines | [varint age in ns] |
+//             [varint term | varint index | varint ms] | [varint passed | varint next]
 #include "protocol/modes/strong/reads/round_part.hpp"
 
 #include "protocol/modes/strong/log/log_leader.hpp"
@@ -9,7 +10,7 @@ namespace crema::protocol::strong {
 
 namespace {
 
-constexpr uint8_t result_has_age = 1, result_has_commit = 2;
+constexpr uint8_t result_has_age = 1, result_has_commit = 2, result_has_deadlines = 4;
 
 } // namespace
 
@@ -35,14 +36,20 @@ bool round_result::predates(std::chrono::nanoseconds elapsed) const {
 }
 
 void round_result::write(byte_writer& out) const {
+  auto has_deadlines = deadlines.passed != 0 || deadlines.next != 0;
   out.bytes(reply);
-  out.u8(static_cast<uint8_t>((age ? result_has_age : 0) | (committed ? result_has_commit : 0)));
+  out.u8(static_cast<uint8_t>((age ? result_has_age : 0) | (committed ? result_has_commit : 0) |
+                              (has_deadlines ? result_has_deadlines : 0)));
   if (age)
     out.varint(static_cast<uint64_t>(age->count()));
   if (committed) {
     out.varint(committed->term);
     out.varint(committed->index);
     out.varint(static_cast<uint64_t>(permit_time.count()));
+  }
+  if (has_deadlines) {
+    out.varint(deadlines.passed);
+    out.varint(deadlines.next);
   }
 }
 
@@ -55,6 +62,8 @@ round_result round_result::read(byte_reader& in) {
     x.committed = position{in.varint(), in.varint()};
     x.permit_time = std::chrono::milliseconds{std::min<uint64_t>(in.varint(), log_leader::reads_for.count())};
   }
+  if ((fields & result_has_deadlines) != 0)
+    x.deadlines = {in.varint(), in.varint()};
   return x;
 }
 

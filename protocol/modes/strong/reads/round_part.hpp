@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/types.hpp"
+#include "protocol/modes/strong/expiry/expiry_bounds.hpp"
 #include "protocol/modes/strong/log/log_runs.hpp"
 
 #include <chrono>
@@ -27,6 +28,7 @@ struct round_result {
   std::optional<std::chrono::nanoseconds> age{};
   std::optional<position> committed{};     ///< Set by a primary.
   std::chrono::milliseconds permit_time{}; ///< With `committed`. 0: the backup may not read.
+  expiry_bounds deadlines{};
 
   /// True if the reply was committed when the round began. @param elapsed the time since then, at the coordinator.
   bool predates(std::chrono::nanoseconds elapsed) const;

@@ -90,8 +90,9 @@ void fetched_records::ask(partition_id at, wishes& x) {
   driver_.lock(id_, at, std::move(locks), encode(query));
 }
 
-bool fetched_records::on_granted(partition_id at, std::string_view data) {
-  auto told = decode_record_answer(data);
+bool fetched_records::on_granted(const transaction_message& grant) {
+  auto at = grant.participant;
+  auto told = decode_record_answer(grant.data.get());
   auto& x = wanted_[at];
   if (told && told->has_older_offer)
     make_way(at, x);
@@ -99,7 +100,7 @@ bool fetched_records::on_granted(partition_id at, std::string_view data) {
       told->replies.size() > x.commands.size() || told->generations.size() < x.waiters.size())
     return false;
   for (auto& holds : told->keys) {
-    on_key(at, x.keys.front()->second, std::move(holds));
+    on_key(at, x.keys.front()->second, std::move(holds), grant.expired_until_ms);
     x.keys.pop_front();
   }
   for (auto& body : told->pages) {
@@ -154,7 +155,7 @@ bool fetched_records::upgrade(const std::map<partition_id, partition_changes>& c
   return driver_.upgrade_at_home(id_, at_home);
 }
 
-void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entry> holds) {
+void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entry> holds, uint64_t expired_until_ms) {
   if (auto head = head_with_tree(holds)) {
     head->numbers.tree_id = with_route(at, head->numbers.tree_id);
     holds.value().value = head->encode();
@@ -163,36 +164,36 @@ void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entr
   }
   if (holds) {
     bytes_ += holds->value.size();
-    next_deadline_ = commands::earlier_deadline(next_deadline_, deadlines_of(*holds).changes_at);
+    deadlines_.merge({0, deadlines_of(*holds).changes_at});
   }
-  if (!slot.holds && (!holds || holds->is_head())) // A refetched slot still has its old value.
-    may_show_expiry_ = true;
+  // A refetched key was locked meanwhile, so it has expired only by the attempt's time.
+  if (!slot.has_arrived && (!holds || holds->type == commands::value_type::hash))
+    deadlines_.merge({expired_until_ms});
   slot.holds = std::move(holds);
   slot.has_arrived = true;
 }
 
 /// Pages and replies may describe the expired keys, so the next run asks for them again.
-bool fetched_records::refetch_expired(wall_time wall) {
-  constexpr unsigned refetches_max = 8; // A script may go on finding keys while others expire.
-  if (!std::exchange(may_show_expiry_, false) || blank_.now_ms == 0 || !wall.confirmed ||
-      !expired(next_deadline_, wall.ms) || refetches_ == refetches_max || is_full())
+bool fetched_records::refetch_expired() {
+  constexpr unsigned refetches_max = 8; // Only a script that finds other keys in every run needs more.
+  if (!deadlines_.overlap() || blank_.now_ms == 0 || !is_complete() || refetches_ == refetches_max || is_full())
     return false;
   ++refetches_;
-  blank_.now_ms = std::max(blank_.now_ms, wall.ms);
+  blank_.now_ms = std::max(blank_.now_ms, deadlines_.passed);
   if (time_)
     time_->ms = blank_.now_ms;
-  next_deadline_ = 0;
+  deadlines_ = {};
   pages_ = {};
   replies_.clear();
   for (auto slot = keys_.begin(); slot != keys_.end(); ++slot) {
     const auto& holds = slot->second.holds;
     auto at = home_.partition_of(slot->first);
     auto deadline = holds ? deadlines_of(*holds).changes_at : 0;
-    if (expired(deadline, wall.ms)) {
+    if (expired(deadline, blank_.now_ms)) {
       wanted_[at].keys.push_back(slot);
       continue;
     }
-    next_deadline_ = commands::earlier_deadline(next_deadline_, deadline);
+    deadlines_.merge({0, deadline});
     if (auto head = head_with_tree(holds); head && at != home_.partition)
       pages_.on_head(*head);
   }
@@ -206,7 +207,7 @@ wall_time fetched_records::fix_time(wall_time wall) {
     return *time_;
   auto& ms = blank_.now_ms;
   if (ms != 0 && wall.confirmed)
-    ms = std::max(ms, expired(next_deadline_, wall.ms) ? next_deadline_ - 1 : wall.ms);
+    ms = std::max(ms, expired(deadlines_.next, wall.ms) ? deadlines_.next - 1 : wall.ms);
   return time_.emplace(ms != 0 ? ms : wall.ms, ms != 0);
 }
 

@@ -5,6 +5,7 @@
 //   * A request whose upgrades have failed twice locks every key exclusively, so readers cannot starve it.
 #pragma once
 
+#include "protocol/modes/strong/expiry/expiry_bounds.hpp"
 #include "protocol/modes/strong/transactions/attempt_payloads.hpp"
 #include "protocol/modes/strong/transactions/commit_driver.hpp"
 #include "protocol/modes/strong/transactions/fetched_pages.hpp"
@@ -38,7 +39,7 @@ public:
   void send();
   /// Sends the partition's next query. @returns false if the attempt has to begin again: the answer is malformed, or an
   /// older blocked client has an offer for one of the keys.
-  bool on_granted(partition_id at, std::string_view data);
+  bool on_granted(const transaction_message& grant);
   /// True if everything that was asked for has arrived.
   bool is_complete() const { return wanted_.empty(); }
 
@@ -46,10 +47,9 @@ public:
   /// @pre the attempt has not ended. @returns false if it has to begin again.
   bool upgrade(const std::map<partition_id, partition_changes>& changes);
 
-  /// Partitions answer at different times. If one may have removed a key whose deadline a fetched key shares, the
-  /// attempt's time advances, and the next send() lets the latter expire too.
-  /// @pre is_complete(). @returns true in that case.
-  bool refetch_expired(wall_time wall);
+  /// If all records have arrived and their expiry_bounds overlap, the attempt's time advances, and the next send() lets
+  /// the remaining keys expire too. @returns true in that case.
+  bool refetch_expired();
   /// The time of the runs, which the first call decides. It is before the next deadline of every fetched key.
   wall_time fix_time(wall_time wall);
   /// The partitions that have answered, each with the generations of the waiters that it has registered.
@@ -84,7 +84,7 @@ private:
   key_slot& slot_of(const std::string& name, bool takes_lock);
   void ask(partition_id at, wishes& x);
   void make_way(partition_id at, const wishes& x);
-  void on_key(partition_id at, key_slot& slot, std::optional<entry> holds);
+  void on_key(partition_id at, key_slot& slot, std::optional<entry> holds, uint64_t expired_until_ms);
 
   commit_driver& driver_;
   const partition_settings& home_;
@@ -97,11 +97,10 @@ private:
   std::map<partition_id, wishes> wanted_;
   std::map<partition_id, std::map<wait_ticket, std::string>> participants_;
   std::optional<wall_time> time_;
-  expiry_ms next_deadline_ = 0;
+  expiry_bounds deadlines_;
   uint64_t next_order_ = 0;
   size_t bytes_ = 0, first_hindered_ = SIZE_MAX;
   unsigned refetches_ = 0;
-  bool may_show_expiry_ = false; // An absent key or a collection has arrived since the last refetch_expired().
 };
 
 } // namespace crema::protocol::strong

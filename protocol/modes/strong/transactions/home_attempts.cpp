@@ -179,7 +179,7 @@ bool home_attempts::run(request_state& state, const turn& x) {
     limit_group(x.id, records->first_hindered());
     return false;
   }
-  if (records->refetch_expired(x.wall))
+  if (!records->has_run() && records->refetch_expired())
     return true;
   auto wait = [&] { return suspend(*records, x.budget); };
   attempt_execution::attempt_parts parts{*records, state.pace, wait, {{x.what, state.seed}}, state.collects_uses};
@@ -191,7 +191,7 @@ bool home_attempts::run(request_state& state, const turn& x) {
     state.pace.on_long_run();
   if (!draft)
     records->prefetch_edges();
-  if (!draft || records != state.attempt.records)
+  if (!draft || records != state.attempt.records || records->refetch_expired())
     return true;
   if (auto members = draft->members_max) {
     limit_group(x.id, *members);
@@ -296,7 +296,7 @@ void home_attempts::on_answer(const transaction_message& m) {
     if (m.what == transaction_message::kind::yield)
       state.yielded = hashes_of_yield(m.locks);
     restart(state);
-  } else if (!attempt.records->on_granted(m.participant, m.data.get())) {
+  } else if (!attempt.records->on_granted(m)) {
     ++state.courtesies;
     restart(state);
   } else if (attempt.at == phase::registering && attempt.records->is_complete()) {

@@ -183,8 +183,12 @@ void participant::run_query(holder& x, wall_time wall, lease_instant now, reques
   auto told = x.answer_with(message_kind::granted);
   try {
     lock_table::acting_as asker{keys_.locks, x.owner.attempt};
-    if (!x.call.data.empty())
-      told.data = answer_query(keys_, x.call.data.get(), wall, now, budget);
+    if (!x.call.data.empty()) {
+      auto time = x.first_query.value_or(wall);
+      told.data = answer_query(keys_, x.call.data.get(), time, now, budget);
+      told.expired_until_ms = wall.confirmed ? keys_.replica.expiry_time(wall).ms : 0;
+      x.first_query = time;
+    }
   } catch (lock_conflict& conflict) { // A key has expired, and others share its lock.
     x.call.locks = std::move(conflict.needs);
     return keys_.locks.request(x.owner, x.call.locks, false);

@@ -83,6 +83,7 @@ private:
     std::optional<bool> commits;               // The decision of home.
     std::string record_name;                   // Empty unless it is prepared.
     position read_upto;
+    std::optional<wall_time> first_query; // Later queries reuse this time, so a refetch expires nothing newer.
     lease_instant heard{}, asked{}, answered{};
     std::optional<partition_id> silent;
     bool is_ready = false;

@@ -1,8 +1,8 @@
 // A participant's work on its keys for an attempt. The bytes are those of attempt_payloads.hpp. Empty changes stand for
 // a partition that was only read.
 //
-// Invariant: a key and its fields expire when the attempt fetches the key, by the later of the two times, and not again
-// before the attempt has ended.
+// Invariant: a key and its fields expire when the attempt fetches the key, by the later of the two times, and not
+// otherwise before the attempt has ended.
 #pragma once
 
 #include "base/lease_clock.hpp"

@@ -8,6 +8,7 @@
 //
 // Upgradable keys come first, and a repetition of the first one ends them. Releases before first_with_lock_modes ignore
 // the flags 4 and 8 and the busy partition. So they take all these locks for exclusive, which needs no upgrade.
+// A grant has its time in place of the silent partition, which those releases ignore there.
 #include "protocol/modes/strong/transactions/transaction_message.hpp"
 
 #include "base/bytes.hpp"
@@ -84,7 +85,10 @@ log_message to_log_message(transaction_message m) {
   out.varint(m.sequence);
   out.varint(m.grant.term);
   out.varint(m.grant.index);
-  out.varint(m.silent ? *m.silent + 1U : 0U);
+  if (m.what == transaction_message::kind::granted)
+    out.varint(m.expired_until_ms);
+  else
+    out.varint(m.silent ? *m.silent + 1U : 0U);
   if (names_locks(m)) {
     write_locks(out, m.locks);
     out.varint(m.age.arrived_ms);
@@ -105,7 +109,9 @@ std::optional<transaction_message> transaction_in(const log_message& m) {
   transaction_message x{static_cast<transaction_message::kind>(in.u8()), read_attempt(in),
                         static_cast<partition_id>(in.varint()), in.varint()};
   x.grant = {in.varint(), in.varint()};
-  if (auto silent = in.varint(); silent != 0)
+  if (x.what == transaction_message::kind::granted)
+    x.expired_until_ms = in.varint();
+  else if (auto silent = in.varint(); silent != 0)
     x.silent = static_cast<partition_id>(silent - 1);
   if (names_locks(x)) {
     x.locks = read_locks(in);

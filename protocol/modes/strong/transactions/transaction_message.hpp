@@ -84,6 +84,7 @@ struct transaction_message {
   shared_bytes data{}; ///< The sender keeps a copy until it has an answer.
   /// ask: the call waits for a long request of this partition. running: the attempt itself is that request.
   std::optional<partition_id> busy{};
+  uint64_t expired_until_ms = 0; ///< granted: see replica_parts::expiry_time(). Older releases send 0.
 
   /// True if a participant can give this answer to a call of that kind.
   bool can_answer(kind call) const;

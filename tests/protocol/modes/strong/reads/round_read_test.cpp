@@ -65,6 +65,24 @@ TEST_F(RoundRead, LeavesANearDeadlineToThePrimary) {
   EXPECT_FALSE(get(a, "k"));
 }
 
+TEST_F(RoundRead, NoticesThatAnAbsentKeyMayShareTheDeadlineOfAPresentOne) {
+  auto sent_bounds = [this](const std::string& key) {
+    std::string bytes;
+    byte_writer out{bytes};
+    round_result{{}, {}, {}, {}, get(a, key).value().deadlines}.write(out);
+    byte_reader in{bytes};
+    return round_result::read(in).deadlines;
+  };
+  ask({"PEXPIRE", "k", "100"});
+  auto all = sent_bounds("k");
+  all.merge(sent_bounds("absent"));
+  wall.ms += 100;
+  all.merge(sent_bounds("other"));
+  EXPECT_FALSE(all.overlap());
+  all.merge(sent_bounds("absent"));
+  EXPECT_TRUE(all.overlap());
+}
+
 TEST(RoundResult, AllowsForClocksOfDifferentRates) {
   EXPECT_TRUE(round_result{}.predates(1h));
   EXPECT_TRUE((round_result{{}, 150ms}.predates(100ms)));

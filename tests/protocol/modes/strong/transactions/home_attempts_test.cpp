@@ -267,6 +267,43 @@ TEST_F(HomeAttempts, KeysWithOneDeadlineExpireTogether) {
   }
 }
 
+TEST_F(HomeAttempts, TheFastestClockExpiresAllKeysOfARequest) {
+  auto neighbour = key_at(2, "2");
+  for (const auto& key : {a, b, c, d, neighbour})
+    ask({"set", key, "1", "px", "50"});
+  parts[1].now_ms += 100;
+  EXPECT_EQ(ask({"mget", a, b, c}), "nil nil nil");
+  EXPECT_EQ(ask({"mget", c, d}, 3), "nil nil");
+  EXPECT_EQ(ask({"mget", c, neighbour}, 2), "nil nil");
+}
+
+TEST_F(HomeAttempts, FieldsThatKeepExpiringAreReadAtOneMoment) {
+  for (int ms = 1; ms <= 100; ++ms)
+    for (const auto& key : {b, c}) {
+      auto field = std::to_string(ms);
+      run(multi({{"hset", key, field, "1"}, {"hpexpire", key, field, "fields", "1", field}}));
+    }
+  holds = [this](const transaction_message& m) {
+    if (m.what == step::lock)
+      parts.at(m.participant).now_ms += m.participant == 1 ? 4 : 5;
+    return false;
+  };
+  EXPECT_EQ(words(run(multi({{"hlen", b}, {"hlen", c}}))), "95 95");
+}
+
+TEST_F(HomeAttempts, ASuspendedRunIsRepeatedIfItsLastKeyHasExpired) {
+  run(multi({{"set", a, "1", "px", "50"}, {"set", b, "1", "px", "50"}}));
+  auto link = b;
+  for (int i = 0; i < 25; ++i) {
+    auto target = std::exchange(link, key_at(2, std::to_string(i)));
+    ask({"set", link, target}, 2);
+  }
+  parts[1].now_ms += 100;
+  const auto* script = "local first, k = redis.call('get', KEYS[1]), ARGV[1] "
+                       "for i = 0, 25 do k = redis.call('get', k) end return {first, k}";
+  EXPECT_EQ(ask({"eval", script, "1", a, link}), "nil nil");
+}
+
 TEST_F(HomeAttempts, WatchedKeysOfOtherPartitionsAreCompared) {
   ask({"set", b, "1"});
   auto exec_after = [this](std::vector<arguments> meanwhile) {

@@ -321,6 +321,12 @@ TEST(TransactionRecords, AStoredPrepareHidesItsKeysUntilItsRemovalIsWrittenAndNe
   EXPECT_FALSE(records.is_prepared("k"));
 }
 
+TEST(TransactionMessage, AGrantCarriesItsTime) {
+  transaction_message grant{transaction_message::kind::granted, {1, 2, 3}};
+  grant.expired_until_ms = 1'700'000'000'000;
+  EXPECT_EQ(transaction_in(to_log_message(grant)).value().expired_until_ms, grant.expired_until_ms);
+}
+
 TEST(TransactionMessage, ATruncatedHeaderDoesNotDecode) {
   auto carrier = to_log_message({transaction_message::kind::lock, {1, 2, 3}, 4, 5, {6, 7}, {8, {9, 10}}, {{"k"}}});
   EXPECT_EQ(to_log_message(transaction_in(carrier).value()).keys, carrier.keys);
