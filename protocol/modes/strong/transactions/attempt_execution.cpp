@@ -25,9 +25,9 @@ std::vector<partition_id> consecutive_partitions(partition_id first, size_t coun
 }
 
 /// A group applies its changes without slices, and nothing is evicted or refused between its members.
-uint64_t group_changes_max(const partition_budget& budget) {
+uint64_t group_changes_max(const partition_budget& budget, bool needs_budget) {
   constexpr uint64_t bytes_max = uint64_t{2} << 20, share = 20;
-  return budget.bytes != 0 ? std::min(bytes_max, budget.bytes / share) : bytes_max;
+  return needs_budget && budget.bytes != 0 ? std::min(bytes_max, budget.bytes / share) : bytes_max;
 }
 
 } // namespace
@@ -159,7 +159,7 @@ void attempt_execution::require_room(const full_owners& full, uint64_t written_b
       storing.push_back(&part);
   }
   auto bytes = key_bytes + page_bytes;
-  if (bytes > group_changes_max(home().budget))
+  if (bytes > group_changes_max(home().budget, !budgeted_.empty()))
     require_own_attempt();
   if (bytes <= small_write_bytes)
     return;

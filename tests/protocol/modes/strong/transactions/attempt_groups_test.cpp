@@ -208,6 +208,17 @@ TEST_F(GroupedRequests, NeedNoSharedKeyAtTheCommonHome) {
   EXPECT_EQ(parts.at(home).x.take_tally().grouped, 2U);
 }
 
+TEST_F(GroupedRequests, PopTogetherWhenTheBudgetIsUsedUp) {
+  run({"rpush", b, "1", "2", "3", "4", "5"}, 1);
+  for (auto& part : parts)
+    part.x.settings().budget = {1, 0, eviction_policy::noeviction};
+  for (uint64_t client = 1; client <= 4; ++client)
+    pop(client);
+  settle();
+  EXPECT_EQ(grouped(), 2U);
+  EXPECT_EQ(run({"llen", b}, 1).number, 1);
+}
+
 TEST_F(GroupedRequests, DoNotShareTheRefusalOfOneMember) {
   run({"set", d, std::string(2000, '.')}, 3);
   parts[3].x.settings().budget = {1000, 1000, eviction_policy::noeviction};
