@@ -34,6 +34,25 @@ class ShardedLocks(ClusterCase):
             self.assertIn("killed", script.read_reply())
             self.assertEqual(waiter.read_reply(), answer)
 
+    def test_entangled_keys_do_not_depend_on_a_busy_common_home(self):
+        keys = [f"{{{tag}}}{i}" for tag in "abcd" for i in range(2)]  # The common home is the partition of "-".
+        count = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])"
+        clients = [self.enterContext(self.node.client(SOON)) for _ in range(20)]
+
+        def count_in_pairs():
+            for _ in range(8):
+                for client in clients:
+                    client.socket.sendall(resp.encode(("EVAL", count, 2, *self.random.sample(keys, 2))))
+                for client in clients:
+                    self.assertIsInstance(client.read_reply(), int)
+
+        count_in_pairs()
+        script = self.begin("EVAL", "while true do end", 1, "-")
+        count_in_pairs()
+        wait_until(lambda: self.node.ask("SCRIPT", "KILL") == "OK", SOON, "the script is killed")
+        self.assertIn("killed", script.read_reply())
+        self.assertEqual(sum(map(int, self.node.ask("MGET", *keys))), 2 * 2 * 8 * len(clients))
+
     def test_idle_workers_time_out_and_are_served_in_order(self):
         before = self.restarts()
         for worker in [self.begin("BRPOP", *self.random.sample("ab", 2), 0.2) for _ in range(100)]:

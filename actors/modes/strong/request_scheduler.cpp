@@ -7,6 +7,7 @@
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
+#include "protocol/modes/strong/transactions/request_plan.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "storage/cached_store.hpp"
 
@@ -445,6 +446,14 @@ void request_scheduler::on_time(lease_instant now) {
     }
   for (const auto& [id, x] : sliced_.all())
     held_.find(id)->primary()->on_long_request(x->request.command.id, x->began, now);
+  auto can_run_elsewhere = [this](const waiting_request& x) {
+    auto& home = *held_.find(x.partition);
+    return is_paused(x.partition) && home.primary()->locks().pause() &&
+           is_guest(x.command.what, home.partition->settings());
+  };
+  if (!sliced_.empty())
+    for (const auto& x : waiting_.take_if(can_run_elsewhere))
+      answers_.refuse(x, errc::late, "it is busy with a slow script or command");
   if (const auto* script = sliced_.script_in_the_way())
     for (const auto& x : waiting_.take_if([](const auto& y) { return y.needs_slices && has_script(y.command.what); }))
       answers_.refuse(x, errc::busy, long_scripts::busy_text(script->is_function));

@@ -65,14 +65,44 @@ bool strong_operation::is_outdated(const protocol::ring& ring) const {
   return ring.since_of(partition) > epoch_ || (found != ring.roles.end() && found->second.since > epoch_);
 }
 
-/// Chooses the request's home. That must not change after the first copy, because only home keeps the reply.
+/// Chooses the request's home. That must not change once a copy may have run, because only home keeps the reply.
 void strong_operation::follow_hint() {
   auto bytes_max = hints_.empty() ? size_t{16} << 10 : size_t{256} << 10;
   if (!request.crosses || request.read_only || request.partition || request.value.size() > bytes_max)
     return;
   auto what = protocol::strong::decode_request(request.value);
-  if (const auto* key = what ? hints_.choose(*what, context_.now) : nullptr)
-    partition = bucket->partition_of(*key, context_.peers.ring().partitions());
+  if (const auto* key = what ? hints_.choose(*what, context_.now, !is_common_home_writable()) : nullptr)
+    partition = partition_of(*key);
+}
+
+partition_id strong_operation::partition_of(const std::string& key) const {
+  return bucket->partition_of(key, context_.peers.ring().partitions());
+}
+
+bool strong_operation::is_common_home_writable() const {
+  const auto& ring = context_.peers.ring();
+  auto found = ring.roles.find({bucket->id, partition_of(protocol::strong::hot_keys::common_home)});
+  if (found == ring.roles.end())
+    return false;
+  const auto& in_sync = found->second.in_sync;
+  return in_sync.size() >= protocol::min_in_sync(ring, found->first) &&
+         std::all_of(in_sync.begin(), in_sync.end(), [this](node_id x) { return context_.peers.reachable(x); });
+}
+
+/// A request that the common home has refused begins again at the partition of its first key, as do the next ones.
+/// @returns false if it has to stay.
+bool strong_operation::leave_common_home() {
+  auto own = request.partition.value_or(partition_of(request.key));
+  if (may_have_run() || inquires_ || context_.now + last_answer_time >= deadline_ || partition == own ||
+      partition != partition_of(protocol::strong::hot_keys::common_home))
+    return false;
+  if (protocol::strong::is_awaited(number_))
+    context_.env->shared.write().awaited.locked()->close({request.bucket, partition}, std::exchange(number_, id),
+                                                         context_.env->own_time());
+  hints_ = {};
+  partition = own;
+  start();
+  return true;
 }
 
 void strong_operation::start() {
@@ -303,6 +333,8 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
   refusal_ = std::move(answer.data);
   if (answer.status == errc::not_owner || answer.status == errc::stale_epoch) // Another one is by now.
     context_.port.want_ring();
+  else if (leave_common_home())
+    return;
   else if (answer.status != errc::late && !(answer.status == errc::busy && may_have_run_))
     return context_.refuse(*this, answer.status, std::move(refusal_));
   try_again_later();

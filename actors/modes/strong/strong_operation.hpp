@@ -55,6 +55,9 @@ protected:
 
 private:
   void follow_hint();
+  partition_id partition_of(const std::string& key) const;
+  bool is_common_home_writable() const;
+  bool leave_common_home();
   bool read_here();
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }

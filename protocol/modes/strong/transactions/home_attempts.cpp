@@ -305,7 +305,12 @@ void home_attempts::on_answer(const transaction_message& m) {
   if (&state != running_ && attempt.is_ready())
     released_.push_back(state.id);
   if (m.busy && m.busy != home().partition)
-    on_withdrawal(state.id, *m.busy);
+    return on_withdrawal(state.id, *m.busy);
+  if (m.what != transaction_message::kind::unavailable || state.followers.empty())
+    return;
+  auto is_refused = [&](const auto& member) { return names_partition(member->what, m.participant, home()); };
+  if (is_refused(copies_.at(state.id)) || std::any_of(state.followers.begin(), state.followers.end(), is_refused))
+    on_withdrawal(state.id, m.participant); // Halving would also split the other members.
 }
 
 std::optional<execution::outcome> home_attempts::decide(request_state& state, const turn& x) {

@@ -7,7 +7,7 @@
 // Keys are *entangled* if requests write them in changing combinations, as transfers between a few accounts do. No key
 // then brings all conflicting requests together, so they take one common home.
 //
-// Invariant of the callers: a request keeps its home once it was sent, so that a retry finds its kept reply.
+// Invariant of the callers: a request keeps its home once it may have run, so that a retry finds its kept reply.
 #pragma once
 
 #include "base/tunable.hpp"

@@ -1,5 +1,9 @@
 #include "protocol/modes/strong/transactions/request_plan.hpp"
 
+#include "protocol/modes/strong/transactions/hot_keys.hpp"
+
+#include <algorithm>
+
 namespace crema::protocol::strong {
 
 namespace {
@@ -50,6 +54,16 @@ bool names_partition(const request& x, partition_id wanted, const partition_sett
     for_each_declared_key(
         args, [&](const std::string& key, bool /*writes*/) { found = found || home.partition_of(key) == wanted; });
   return found;
+}
+
+/// A request that begins without a key may have this home in any case.
+bool is_guest(const request& x, const partition_settings& home) {
+  if (home.is_whole_bucket() || !home.has_key(hot_keys::common_home) || group_keys::of(x).keys.empty())
+    return false;
+  auto begins_with_key = false;
+  for_each_declared_key(x.commands.front(), [&](const std::string&, bool) { begins_with_key = true; });
+  return begins_with_key && !names_partition(x, home.partition, home) &&
+         std::none_of(x.watched.begin(), x.watched.end(), [&home](const auto& one) { return home.has_key(one.key); });
 }
 
 /// A blocking command counts only the keys that it waits for, so that no member takes what another one has moved.

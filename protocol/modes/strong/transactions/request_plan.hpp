@@ -10,6 +10,9 @@ bool names_other_partitions(const request& x, const partition_settings& home);
 
 bool names_partition(const request& x, partition_id wanted, const partition_settings& home);
 
+/// True if the request has come to the common home (hot_keys.hpp) without needing a key there.
+bool is_guest(const request& x, const partition_settings& home);
+
 /// The declared keys through which a request can meet others in a group (attempt_groups.hpp).
 struct group_keys {
   static constexpr size_t bytes_max = size_t{1} << 20;

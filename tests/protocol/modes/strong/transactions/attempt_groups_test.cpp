@@ -219,6 +219,17 @@ TEST_F(GroupedRequests, PopTogetherWhenTheBudgetIsUsedUp) {
   EXPECT_EQ(run({"llen", b}, 1).number, 1);
 }
 
+TEST_F(GroupedRequests, StayTogetherBesideAMemberWhosePartitionIsReadOnly) {
+  constexpr auto self = lone_primary::self;
+  parts[3].x.on_ring({parts[3].x.roles(), {self}, {self}, self, false, 2}, parts[3].now);
+  for (int i = 0; i < 9; ++i)
+    send(i == 4 ? multi({{"incr", b}, {"incr", d}}) : count());
+  settle();
+  EXPECT_EQ(replies.at(5).what, reply::kind::status);
+  EXPECT_EQ(count_of(9), 8);
+  EXPECT_EQ(grouped(), 6U);
+}
+
 TEST_F(GroupedRequests, DoNotShareTheRefusalOfOneMember) {
   run({"set", d, std::string(2000, '.')}, 3);
   parts[3].x.settings().budget = {1000, 1000, eviction_policy::noeviction};
