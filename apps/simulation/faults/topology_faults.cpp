@@ -442,6 +442,9 @@ std::string fault_scene::settle() {
     order(topology_order::kind::cancel); // Who leaves has to stay.
   } else if (due_entry) {
     std::vector<protocol::topology_change> changes{*due_entry};
+    if (const auto* x = std::get_if<protocol::replace_node>(&*due_entry))
+      if (const auto* m = ring.find(x->name); m != nullptr && m->state == protocol::member_state::joining)
+        changes = {protocol::remove_node{x->name}, protocol::join_node{x->by}}; // A joining node cannot be replaced.
     if (vacant.empty() && too_few_without_dead())
       keep_fewer_copies(changes);
     plan(*at, std::move(changes), [order] { order(topology_order::kind::commit); });
