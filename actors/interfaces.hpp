@@ -89,6 +89,7 @@ using ring_manager_messages =
             ring_taken,     // From replicas.
             ring_wanted,    // From coordinators and replicas.
             roles_wanted,   // From replicas and the gossiper.
+            sharding_wanted, // From replicas.
             move_progress,  // From handoff.
             peer_progress,  // From the gossiper.
             topology_query, // -> its callback

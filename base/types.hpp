@@ -86,6 +86,7 @@ enum class errc : uint8_t {
   unseen,            ///< No owner in reach has all that the session has seen of the key.
   bad_request,       ///< The client's input is invalid. Never sent between nodes.
   no_space,          ///< The disk has reached its reserve; nothing was written. Since message version 25.
+  moved,             ///< The bucket has been sharded, and no copy of the request has run. Since message version 31.
 };
 
 /// A stable, lower-case name: "timeout", "no_quorum", ...

@@ -140,8 +140,9 @@ std::string read_name_or_db(const json& value, const std::string& path, problems
   return value.is_number_unsigned() ? std::to_string(value.get<uint64_t>()) : read_name(value, path, found);
 }
 
-topology_change read_drop_bucket(const json& value, const std::string& path, problems& found) {
-  return protocol::drop_bucket{read_name_or_db(value, path, found)};
+template <class Change>
+topology_change read_bucket_name(const json& value, const std::string& path, problems& found) {
+  return Change{read_name_or_db(value, path, found)};
 }
 
 void read_fields(object_reader& reader, protocol::create_bucket& change) {
@@ -187,7 +188,8 @@ constexpr change_kind kinds[] = {{"join", read_join},
                                  {"rebalance", read_rebalance},
                                  {"create-bucket", read_object<protocol::create_bucket>},
                                  {"set-bucket", read_object<protocol::set_bucket>},
-                                 {"drop-bucket", read_drop_bucket}};
+                                 {"drop-bucket", read_bucket_name<protocol::drop_bucket>},
+                                 {"shard-bucket", read_bucket_name<protocol::shard_bucket>}};
 
 void read_change(const json& value, const std::string& path, std::vector<topology_change>& changes, problems& found) {
   object_reader reader{value, path, found};

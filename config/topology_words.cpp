@@ -117,7 +117,8 @@ constexpr word_kind word_kinds[] = {
     {"rebalance", "rebalance", nothing_more},
     {"create-bucket", "create-bucket NAME [FIELD=VALUE]...", bucket_of},
     {"set-bucket", "set-bucket NAME FIELD=VALUE...", bucket_of},
-    {"drop-bucket", "drop-bucket NAME", one_name}};
+    {"drop-bucket", "drop-bucket NAME", one_name},
+    {"shard-bucket", "shard-bucket NAME", one_name}};
 
 protocol::or_refused<json> one_change(const arguments& words) {
   if (words.empty())

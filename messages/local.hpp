@@ -179,7 +179,8 @@ struct primary_tick {};
   each(store_has_synced) \
   each(look_elsewhere) \
   each(primary_tick) \
-  each(roles_wanted)
+  each(roles_wanted) \
+  each(sharding_wanted)
 // clang-format on
 
 #define CREMA_ALLOW(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(crema::type)

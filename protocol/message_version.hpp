@@ -59,7 +59,7 @@ constexpr uint16_t first_with_eviction = 29, first_with_field_deadlines = 29, fi
 constexpr uint16_t first_with_convergent_types = 30, first_with_transactions = 30, first_with_script_digests = 30;
 constexpr uint16_t first_with_ring_patches = 30;
 constexpr uint16_t first_with_disabled_commands = 31, first_with_events = 31, first_with_periods = 31;
-constexpr uint16_t first_with_sites = 31;
+constexpr uint16_t first_with_sites = 31, first_with_sharding_jobs = 31;
 constexpr uint16_t first_with_lock_modes = 31, first_with_read_rounds = 31, first_with_cluster_clients = 31;
 constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31, first_with_victim_offers = 31;
 

@@ -205,7 +205,16 @@ namespace crema::protocol {
   BUG(round_reads_newer_key) \
   BUG(round_ignores_removal) \
   BUG(removals_forgotten) \
-  BUG(round_keeps_answers)
+  BUG(round_keeps_answers) \
+  BUG(reads_pass_fence) \
+  BUG(fence_ignores_permits) \
+  BUG(timer_lifts_fence) \
+  BUG(switch_ignores_term) \
+  BUG(retry_skips_source) \
+  BUG(removal_not_copied) \
+  BUG(put_back_not_moved) \
+  BUG(old_batch_applied) \
+  BUG(renamed_tree_stays)
 // clang-format on
 
 #define CREMA_BUG_ENUMERATOR(name) name,

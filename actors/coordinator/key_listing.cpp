@@ -381,9 +381,9 @@ private:
 void list_keys(listing_port& port, list_query query) {
   const auto& ring = port.nodes().ring();
   const auto* bucket = ring.find_bucket(query.what.bucket);
-  if (bucket == nullptr || query.what.partition >= ring.partitions()) {
+  if (bucket == nullptr || query.what.partition >= bucket->partition_count(ring.partitions())) {
     key_page page;
-    page.status = errc::not_owner;
+    page.status = ring.successor_of(query.what.bucket) != nullptr ? errc::moved : errc::not_owner;
     page.error = bucket == nullptr ? "no such bucket" : "no such partition";
     return query.answer(std::move(page));
   }

@@ -61,7 +61,7 @@ struct request_state {
   size_t weight = 0;      ///< The bytes that count against the limit for waiting or active requests.
   bool started = false;   ///< The request has left the admission queue.
   bool answered = false;  ///< The client has its reply.
-  bool withdrawn = false; ///< The request has returned to its write chain.
+  bool withdrawn = false; ///< The request has returned to its write chain, or moved to another bucket.
 };
 
 class operation;
@@ -78,6 +78,8 @@ struct operation_context {
   void refuse(operation& from, errc why, std::string text) { reply_failure(from, {why, std::move(text)}); }
   /// Ends a pipelined write that has written nothing, without a reply. Its chain starts the request again.
   virtual void withdraw(operation& pipelined_write) = 0;
+  /// Ends an operation on a retired bucket without a reply, and starts its request again in the successor.
+  virtual void move_to_successor(operation& from) = 0;
   /// Starts the write deadline. A request that reads first has the read deadline until then.
   virtual void begin_write(const operation& from) = 0;
   /// Schedules hedge(), counted from `since`: after the usual latency if `soon`, else after a quarter of the read
@@ -113,6 +115,8 @@ public:
   virtual void on_repaired(const repair_done& /*ended*/) {}
   /// Called when the owners of the partition have changed.
   virtual void on_ring() = 0;
+  /// True if the request may run in the successor of its bucket, once the ring has dropped that retired bucket.
+  virtual bool outlives_bucket() const { return false; }
   /// Called when an answer is late. @param soon true: slightly late; false: so late that the node may be down.
   virtual void hedge(bool /*soon*/) {}
   virtual void on_reminder() {}

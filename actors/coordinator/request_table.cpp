@@ -44,9 +44,12 @@ void request_table::on_ring(protocol::ring_ptr ring) {
   }
   std::sort(changed.begin(), changed.end()); // The same order whatever the hash table's.
   std::sort(dropped.begin(), dropped.end());
-  for (auto id : dropped)
-    end(id, pending_.at(id)->has_begun_to_write() ? errc::unknown_outcome : errc::not_owner,
-        "the bucket was dropped meanwhile");
+  for (auto id : dropped) {
+    auto& x = *pending_.at(id);
+    if (!x.answered && x.outlives_bucket() && peers.ring().successor_of(x.request.bucket) != nullptr)
+      move_to_successor(x);
+    end(id, x.has_begun_to_write() ? errc::unknown_outcome : errc::not_owner, "the bucket was dropped meanwhile");
+  }
   for (auto id : changed)
     if (auto found = pending_.find(id); found != pending_.end()) {
       found->second->on_ring();
@@ -177,8 +180,21 @@ void request_table::withdraw(operation& pipelined_write) {
   chains_.push_back(pipelined_write.link.chain);
 }
 
+void request_table::move_to_successor(operation& from) {
+  leave(from);
+  from.withdrawn = true;
+  admit(from.sink, std::move(from.request), {});
+}
+
 void request_table::admit(const std::shared_ptr<reply_sink>& sink, client_request request, const chain_link& link) {
   const auto* bucket = peers.ring().find_bucket(request.bucket);
+  if (bucket == nullptr || bucket->stage == protocol::bucket_stage::retired) {
+    bucket = peers.ring().successor_of(request.bucket);
+    if (bucket != nullptr && request.partition) // Only its sender knows which partitions it needs now.
+      return turn_away(sink, request, link, errc::moved, std::string{in_words(errc::moved)});
+    request.bucket = bucket != nullptr ? bucket->id : request.bucket;
+    request.crosses = true;
+  }
   if (bucket == nullptr) // It was dropped, or has only just been created.
     return turn_away(sink, request, link, errc::not_owner, fmt::format("{} knows no such bucket", env->name));
   auto& mode = mode_of(*bucket);

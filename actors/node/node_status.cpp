@@ -140,6 +140,8 @@ void add_cluster_sizes(nlohmann::json& status, const node_env& env, const protoc
   auto by_owner = protocol::has_slots_by_owner(ring.settings, env.config.slots_by_owner);
   if (auto notes = protocol::uneven_load(ring, sizes, by_owner); !notes.empty())
     status["uneven_load"] = std::move(notes);
+  if (auto notes = protocol::uneven_data(ring, sizes); !notes.empty())
+    status["uneven_data"] = std::move(notes);
   if (by_owner && protocol::lacks_copysets(ring))
     status["placement"] =
         "each node replicates to many peers, which costs throughput: `crema ctl plan rebalance` forms copysets";

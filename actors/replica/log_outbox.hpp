@@ -11,7 +11,8 @@ namespace crema {
 /// Other messages belong to catch-ups and scrubs, in which a replica may have to read or write much at once.
 inline bool is_routine(const protocol::strong::log_message& m) {
   using kind = protocol::strong::log_message::kind;
-  return m.what == kind::entries || m.what == kind::taken || m.what == kind::uses || m.what == kind::transaction;
+  return m.what == kind::entries || m.what == kind::taken || m.what == kind::uses || m.what == kind::transaction ||
+         m.what == kind::copy_answer;
 }
 
 struct outgoing_log_message {

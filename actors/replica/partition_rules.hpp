@@ -13,6 +13,7 @@
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
 #include "protocol/ring/ring.hpp"
+#include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "storage/cached_store.hpp"
 
@@ -102,6 +103,8 @@ public:
   virtual void on_link(node_id node, bool linked) = 0;
   /// Called on every tick. @param leaves this node is about to stop. @returns the roles to propose.
   virtual protocol::roles_by_vnode on_time(bool leaves) = 0;
+  /// The epoch that a sharding job asks for under the shard's present ring.
+  virtual std::optional<protocol::sharding_step> take_sharding_step() = 0;
   /// Sends the answers that are ready.
   virtual void answer(const answer_fn& answer) = 0;
   virtual bool owes_answers() const = 0;

@@ -136,6 +136,8 @@ void do_flush(replica_self self) {
     done = st.work->health(); // A sync in the background may have failed.
   if (!done.ok())
     return fail(self, done);
+  if (auto step = st.work->take_sharding_step())
+    self->send(st.ring_manager, sharding_wanted{st.work->epoch(), std::move(*step)});
   report_if_durable(self);
   if (st.synced_batches != st.work->batches() || st.work->report_waits())
     want_tick(self);

@@ -90,6 +90,8 @@ public:
   bool on_messages(node_id from, std::string bytes, const answer_fn& answer);
   void on_link(node_id node, bool linked);
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
+  /// See own_partitions::take_sharding_step.
+  std::optional<protocol::sharding_step> take_sharding_step();
   log_outbox& outgoing() { return parts_.outgoing; }
   bool owes_answers() const;
   /// See own_partitions and key_turns for these two.

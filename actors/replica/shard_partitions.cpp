@@ -52,6 +52,12 @@ bool shard::has_paused() const {
   return paused;
 }
 
+std::optional<protocol::sharding_step> shard::take_sharding_step() {
+  std::optional<protocol::sharding_step> step;
+  tell_partitions([&step](own_partitions& x) { step = step ? step : x.take_sharding_step(); });
+  return step;
+}
+
 bool shard::has_long_work() const {
   auto has = false;
   tell_partitions([&has](const own_partitions& x) { has = has || x.has_long_work(); });

@@ -285,7 +285,7 @@ protocol::node_progress with_pops(ring_manager_self self, protocol::node_progres
 bool needs_survey(ring_manager_state& st, const topology_order& x) {
   using kind = topology_order::kind;
   return x.what == kind::plan || (x.what == kind::force && !x.confirmed) ||
-         (x.what == kind::show && st.ring().joint() && !st.sizes->ensure_recent());
+         (x.what == kind::show && (st.ring().joint() || st.ring().sharding) && !st.sizes->ensure_recent());
 }
 
 caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& options) {
@@ -371,6 +371,10 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       },
       [self](const roles_wanted& x) {
         request_roles(self, x);
+        settle(self);
+      },
+      [self](const sharding_wanted& x) {
+        propose_sharding_step(self, x);
         settle(self);
       },
       [self](ring_wanted) {

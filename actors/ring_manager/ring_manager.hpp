@@ -3,6 +3,7 @@
 
 #include "actors/interfaces.hpp"
 #include "protocol/agreement/agreement.hpp"
+#include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/topology/topology_costs.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_progress.hpp"
@@ -32,5 +33,8 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
 /// @param bytes_per_second that a node may take.
 nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring& now,
                        const std::map<node_id, protocol::node_usage>& usage, uint64_t bytes_per_second);
+
+/// Adds the field `sharding` to a topology. The sharding is also its `job`, unless a change of members is under way.
+void add_sharding(nlohmann::json& topology, const protocol::ring& ring, const protocol::cluster_sizes& sizes);
 
 } // namespace crema

@@ -146,6 +146,8 @@ void on_roles_note(ring_manager_self self, const ring_message& x);
 void propose_requested_roles(ring_manager_self self);
 /// Proposes primaries for the partitions that have none.
 void propose_first_roles(ring_manager_self self);
+/// Proposes the step of a sharding job, unless the ring has changed since. The replica asks again at each tick.
+void propose_sharding_step(ring_manager_self self, const sharding_wanted& x);
 /// The time that this node waits before it proposes a change that all members see. The linked member with the lowest
 /// id proposes at once. Each further member waits longer, in case those before it fail.
 std::chrono::milliseconds turn(const ring_manager_state& st);

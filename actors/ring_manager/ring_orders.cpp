@@ -7,6 +7,7 @@
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/health/self_repair.hpp"
 #include "protocol/ring/cluster_clients.hpp"
+#include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
@@ -92,6 +93,9 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
       return why;
   if (!st.ring().uses_sites() && after.uses_sites())
     if (auto why = too_old_for_settings(st, first_with_sites, "settings for zones need"); !why.empty())
+      return why;
+  if (!st.ring().uses_sharding_jobs() && after.uses_sharding_jobs())
+    if (auto why = too_old_for_settings(st, first_with_sharding_jobs, "sharding needs"); !why.empty())
       return why;
   if (st.ring().settings.empty() && !after.settings.empty())
     if (auto why = too_old_for_settings(st, first_with_collections, "functions and keyspace notifications need");
@@ -405,6 +409,7 @@ void on_order(ring_manager_self self, topology_query& x) {
     auto bytes = st.ring().joint() ? known_bytes(st) : protocol::bytes_by_vnode{};
     auto shown = to_json(st.env->shared->addresses.in(st.ring()), st.state, st.env->config, st.measured.usage, bytes,
                          st.measured.pace);
+    add_sharding(shown, st.ring(), *st.sizes->known());
     shown["node"] = st.env->name;
     shown["cluster_clients"] =
         protocol::cluster_clients_word(protocol::has_slots_by_owner(st.ring().settings, st.env->config.slots_by_owner));
@@ -429,6 +434,9 @@ void on_order(ring_manager_self self, topology_query& x) {
     if (auto error = too_old_for(st, std::get<protocol::topology_plan>(result).after); !error.empty())
       return tell(error_json(error));
     auto& plan = std::get<protocol::topology_plan>(result);
+    if (plan.after.sharding && !st.ring().sharding)
+      if (auto why = protocol::lack_of_room_for_shards(plan.after, known_bytes(st), st.measured.usage); !why.empty())
+        return tell(error_json(why));
     warn_of_absent(st, plan);
     auto shown = show(st, plan);
     shown["id"] = st.plans.add(x.order.changes, std::move(plan), st.now());

@@ -108,7 +108,17 @@ void propose_first_roles(ring_manager_self self) {
     propose(self, std::move(*next), {nullptr, "the first primaries"});
 }
 
+void propose_sharding_step(ring_manager_self self, const sharding_wanted& x) {
+  auto& st = self->state;
+  if (x.epoch != st.ring().epoch || st.agreed->busy())
+    return;
+  if (auto next = protocol::take_sharding_step(st.ring(), x.step))
+    propose(self, std::move(*next), {nullptr, "a step of the sharding"});
+}
+
 std::string describe_change(const protocol::ring& before, const protocol::ring& now) {
+  if (auto step = protocol::sharding_step_in_words(before, now); !step.empty())
+    return step;
   if (protocol::is_served(before) != protocol::is_served(now))
     return "nodes that have the cluster secret can join from now on";
   if (before.users != now.users)

@@ -15,7 +15,7 @@ using commands::collection_support;
 /// The members that are not known to speak this version.
 std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t version) {
   // All members could read such a ring. A node that has joined later may never meet the vacated ones.
-  if (version <= first_with_sites && st.ring().uses_sites())
+  if (version <= first_with_sites && (st.ring().uses_sites() || st.ring().uses_sharding_jobs()))
     return {};
   std::vector<node_id> behind;
   for (const auto& m : st.ring().members)

@@ -89,6 +89,8 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
     if (auto least = b.min_in_sync_of(joint ? b.beside().n : b.n); least != 0)
       result["min_in_sync"] = least;
   }
+  if (b.predecessor)
+    result.update({{"partitions", b.shards}, {"was_one_partition", true}});
   if (b.ordered_pipelines)
     result["ordered_pipelines"] = true;
   if (b.has_eviction_settings())
@@ -96,6 +98,39 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
   if (b.other && joint)
     result["next"] = config::quorums_json(*b.other);
   return result;
+}
+
+void add_sharding(nlohmann::json& topology, const protocol::ring& ring, const protocol::cluster_sizes& sizes) {
+  topology["sharding"] = nullptr;
+  if (!ring.sharding)
+    return;
+  const auto& job = *ring.sharding;
+  const auto& target = *ring.find_bucket(job.target);
+  auto size_of = [&sizes](bucket_id id) {
+    return sizes.buckets.count(id) > 0 ? sizes.buckets.at(id) : protocol::bucket_size{};
+  };
+  auto all = size_of(job.source), copied = size_of(job.target);
+  topology["sharding"] = {{"id", job.id},         {"bucket", target.name},
+                          {"db", target.db},      {"partitions", target.shards},
+                          {"paused", job.paused}, {"failed", job.has_failed},
+                          {"keys", all.keys},     {"keys_copied", std::min(copied.keys, all.keys)},
+                          {"bytes", all.bytes},   {"bytes_copied", std::min(copied.bytes, all.bytes)},
+                          {"note", job.note}};
+  if (ring.job)
+    return;
+  topology["job"] = {{"id", job.id},
+                     {"changes", nlohmann::json::array({to_words(protocol::shard_bucket{target.name})})},
+                     {"paused", job.paused},
+                     {"vnodes_to_get", 0},
+                     {"vnodes_got", 0},
+                     {"vnodes_to_hand_over", 0},
+                     {"bytes_to_get", all.bytes},
+                     {"bytes_got", std::min(copied.bytes, all.bytes)},
+                     {"vnodes_per_second", 0},
+                     {"ms_left", nullptr},
+                     {"waits_for", job.has_failed ? "`crema ctl resume` or `cancel`, because " + job.note
+                                   : job.paused   ? "paused"
+                                                  : ""}};
 }
 
 nlohmann::json error_json(const std::string& why) { return {{"error", why}}; }
@@ -189,6 +224,8 @@ nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring
                      {"bytes_to_get", gets[n.id]},
                      {"disk_free", usage_of(usage, n.id).disk_free}});
   nlohmann::json changes = plan.after.job ? plan.after.job->changes : std::vector<std::string>{};
+  if (plan.after.sharding && !now.sharding)
+    changes.push_back(to_words(protocol::shard_bucket{now.find_bucket(plan.after.sharding->source)->name}));
   return {{"epoch", now.epoch},
           {"next_epoch", plan.after.epoch},
           {"changes", std::move(changes)},

@@ -8,6 +8,18 @@
 
 namespace crema {
 
+namespace {
+
+/// A sharded db, if there is one. Otherwise `first`.
+const protocol::bucket& widest_in_shared_budget(const protocol::ring& ring, const protocol::bucket& first) {
+  auto found = std::find_if(ring.buckets.begin(), ring.buckets.end(), [&ring](const protocol::bucket& b) {
+    return b.is_sharded() && protocol::budget_of(b, ring.settings).is_shared;
+  });
+  return found != ring.buckets.end() ? *found : first;
+}
+
+} // namespace
+
 void budget_board::on_ring(const protocol::ring& ring, node_id self) {
   std::lock_guard lock{mutex_};
   if (ring.epoch <= epoch_)
@@ -23,8 +35,11 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
   for (const auto& b : ring.buckets) {
     auto budget = protocol::budget_of(b, ring.settings);
     auto at = budget.is_shared ? shared.value_or(pools_.size()) : pools_.size();
-    if (at == pools_.size())
-      pools_.emplace_back(budget.bytes, budget.policy, !b.in_one_partition, ring.partitions());
+    if (at == pools_.size()) {
+      const auto& widest = budget.is_shared ? widest_in_shared_budget(ring, b) : b;
+      pools_.emplace_back(budget.bytes, budget.policy, !widest.in_one_partition,
+                          widest.partition_count(ring.partitions()));
+    }
     if (budget.is_shared)
       shared = at;
     for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x) {

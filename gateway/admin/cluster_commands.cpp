@@ -94,7 +94,7 @@ result<uint32_t> parse_slot(std::string_view text) {
 /// All keys of the partition that has the slot are looked at.
 void walk_slot(call& c, uint32_t slot, key_scan::kind what, size_t enough) {
   const auto& bucket = c.client.bucket();
-  auto partitions = c.env.opts().partitions;
+  auto partitions = bucket.partition_count(c.env.opts().partitions);
   key_scan x{bucket, partitions, what};
   if (!bucket.in_one_partition)
     x.unfinished = {x.unfinished[protocol::partition_of_slot(static_cast<uint16_t>(slot), partitions)]};

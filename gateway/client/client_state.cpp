@@ -49,7 +49,9 @@ result<void> client_state::follow_view() {
 
 void client_state::select(const protocol::bucket& bucket, bool by_db) {
   if (bucket_->id != bucket.id) {
-    multi.outdated = multi.outdated || multi.open || !multi.watched.empty();
+    auto is_sharded_now = bucket.predecessor == bucket_->id;
+    multi.outdated = multi.outdated || (multi.open && !is_sharded_now) || !multi.watched.empty();
+    multi.crosses = multi.crosses || (multi.open && is_sharded_now);
     timed_as_ = stats.by_bucket.place_of(bucket.name);
   }
   bucket_ = &bucket;

@@ -46,7 +46,7 @@ public:
   /// @param by_db the client gave a number or nothing. If the bucket is dropped, its successor with that number counts.
   void select(const protocol::bucket& bucket, bool by_db = true);
   uint64_t hash_of(std::string_view key) const {
-    return std::hash<std::string_view>{}(key) + bucket_->id * 0x9E3779B97F4A7C15U;
+    return std::hash<std::string_view>{}(key) + bucket_->db * 0x9E3779B97F4A7C15U;
   }
 
   /// Null until the client has logged in, unless it need not.

@@ -1,5 +1,6 @@
 #include "gateway/client/replica_wait.hpp"
 
+#include "gateway/context/key_scan.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 
@@ -23,11 +24,24 @@ const protocol::bucket* replica_wait::unsynced_bucket(const cluster_view& view) 
   return nullptr;
 }
 
+void replica_wait::follow(const cluster_view& view, uint32_t partitions) {
+  for (auto x = copies_.begin(); x != copies_.end();) {
+    auto is_gone = view.find_bucket(x->first) == nullptr;
+    if (is_gone) // If it was sharded, its keys may be in any partition.
+      written_anywhere_.insert(x->first);
+    x = is_gone ? copies_.erase(x) : std::next(x);
+  }
+  for (auto id : std::exchange(written_anywhere_, {}))
+    if (const auto* bucket = view.find_or_follow(id)) {
+      auto& copies = copies_[bucket->id];
+      copies.assign(partitions, not_written);
+      for (auto where : vnodes_of(*bucket, partitions))
+        copies[where.partition] = not_asked;
+    }
+}
+
 void replica_wait::begin(goal wanted, const cluster_view& view, const protocol::bucket& selected, uint32_t partitions) {
-  for (auto bucket : std::exchange(written_anywhere_, {}))
-    copies_[bucket].assign(partitions, not_asked);
-  for (auto x = copies_.begin(); x != copies_.end();)
-    x = view.find_bucket(x->first) != nullptr ? std::next(x) : copies_.erase(x);
+  follow(view, partitions);
   // One primary is always asked, so that the reply shows an owner that has failed since the last WAIT.
   auto has_written = last_written_ && copies_.count(last_written_->bucket) > 0;
   note_write(has_written ? *last_written_ : vnode_id{selected.id, selected.partition_of({}, partitions)}, partitions);

@@ -27,6 +27,8 @@ public:
   /// A bucket that was written to and acknowledges writes before they are on disk; null: there is none.
   const protocol::bucket* unsynced_bucket(const cluster_view& view) const;
 
+  /// Forgets dropped buckets, and turns to the successors of sharded ones. @pre !awaits_replies()
+  void follow(const cluster_view& view, uint32_t partitions);
   /// @param selected stands in for the writes of a connection that has made none.
   void begin(goal wanted, const cluster_view& view, const protocol::bucket& selected, uint32_t partitions);
   /// The requests of the next round, which take() gets by their index. Empty: it is too early for another round.

@@ -37,9 +37,13 @@ const protocol::bucket* cluster_view::find_bucket(bucket_id id) const {
   return find_in(buckets, [id](const auto& b) { return b.id == id; });
 }
 
+const protocol::bucket* cluster_view::find_or_follow(bucket_id id) const {
+  return find_in(buckets, [id](const auto& b) { return b.id == id || b.predecessor == id; });
+}
+
 const protocol::bucket& cluster_view::default_bucket() const {
-  const auto* first = find_db(0);
-  return first != nullptr ? *first : buckets.front();
+  auto rank = [](const protocol::bucket& b) { return std::pair{b.db != 0, b.predecessor.value_or(b.id)}; };
+  return *std::min_element(buckets.begin(), buckets.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
 }
 
 std::string cluster_view::check_group(std::string_view name) const {
@@ -69,8 +73,9 @@ cluster_view view_of(const protocol::ring& ring) {
   view.stored = ring.users;
   view.settings = std::make_shared<const protocol::ring_settings>(ring.settings);
   for (uint32_t p = 0; p < ring.partitions(); ++p) {
-    auto partition =
-        bucket.in_one_partition ? bucket.partition_of({}, ring.partitions()) : static_cast<partition_id>(p);
+    auto partition = bucket.in_one_partition
+                         ? bucket.partition_of({}, ring.partitions())
+                         : static_cast<partition_id>(p * bucket.partition_count(ring.partitions()) / ring.partitions());
     auto owners = ring.owners_of(partition, bucket.n);
     if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
       std::stable_partition(owners.begin(), owners.end(), [&](node_id o) { return o == roles->second.primary; });

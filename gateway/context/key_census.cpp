@@ -52,7 +52,7 @@ void key_census::refresh(const protocol::bucket& bucket, uint32_t partitions, mo
   auto& due = refresh_due_us_[bucket.id];
   if (now.steady_us < due)
     return;
-  due = now.steady_us + partitions * interval_us;
+  due = now.steady_us + bucket.partition_count(partitions) * interval_us;
   lock.unlock();
   ask({bucket}, partitions, now, list, [](const auto& /*sums*/) {});
 }

@@ -2,6 +2,7 @@
 
 #include "base/glob.hpp"
 #include "base/work_limit.hpp"
+#include "gateway/context/scan_cursors.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -26,8 +27,8 @@ size_t keys_per_round(const protocol::bucket& bucket, key_scan::kind what) {
 std::vector<vnode_id> vnodes_of(const protocol::bucket& bucket, uint32_t partitions) {
   if (bucket.in_one_partition)
     return {{bucket.id, bucket.partition_of({}, partitions)}};
-  std::vector<vnode_id> all(partitions);
-  for (uint32_t i = 0; i < partitions; ++i)
+  std::vector<vnode_id> all(bucket.partition_count(partitions));
+  for (uint32_t i = 0; i < all.size(); ++i)
     all[i] = {bucket.id, static_cast<partition_id>(i)};
   return all;
 }
@@ -52,8 +53,10 @@ client_reply reply_of(key_page&& page) {
 }
 
 key_scan::key_scan(const protocol::bucket& bucket, uint32_t partitions, kind of_kind)
-    : what(of_kind), round_keys_max_(keys_per_round(bucket, of_kind)), partitions_(partitions),
-      is_sharded_(bucket.is_sharded()) {
+    : what(of_kind), round_keys_max_(keys_per_round(bucket, of_kind)), partitions_(bucket.partition_count(partitions)),
+      is_sharded_(bucket.is_sharded()), bucket_(bucket.id) {
+  if (bucket.predecessor)
+    former_partition_ = protocol::partition_of(bucket.name, partitions);
   add(bucket, partitions);
 }
 
@@ -70,7 +73,16 @@ bool key_scan::skip_to(uint64_t partition) {
   return !unfinished.empty();
 }
 
+bool key_scan::start_at(uint64_t told) {
+  cursor = told;
+  may_be_former_cursor_ = scan_cursors::names_key(told) && scan_cursors::partition_of(told) == former_partition_;
+  return told == 0 || may_be_former_cursor_ || skip_to(scan_cursors::partition_of(told));
+}
+
+/// A cursor that the bucket's predecessor has told has no place here, and the scan begins again.
 void key_scan::resume(scan_place place) {
+  if (may_be_former_cursor_ && !place.after.empty() && former_partition_ < partitions_)
+    skip_to(former_partition_.value());
   unfinished.front().after = std::move(place.after);
   unfinished.front().pace = place.pace;
   wants_size_ = place.pace.wants_size(enough);
@@ -111,6 +123,24 @@ bool key_scan::has_result() const {
 
 /// A call that has failed does not wait for its snapshots to close, because a primary may be out of reach.
 bool key_scan::done() const { return awaited_ == 0 && has_result() && (failed || !snapshots_.has_open()); }
+
+void key_scan::follow(const std::vector<protocol::bucket>& buckets, uint32_t partitions) {
+  if (!failed || failed->why != errc::moved || cut_.has_given_keys)
+    return;
+  failed.reset(); // If the gateway does not know the successor yet, the round is repeated.
+  for (auto& x : std::exchange(unfinished, {})) {
+    const auto* next = protocol::successor_among(buckets, x.where.bucket);
+    next != nullptr ? add(*next, partitions) : unfinished.push_back(std::move(x));
+  }
+  if (const auto* next = protocol::successor_among(buckets, bucket_)) {
+    bucket_ = next->id;
+    partitions_ = next->partition_count(partitions);
+    is_sharded_ = true;
+    cut_ = {};
+    found.clear();
+    counted = examined_ = 0;
+  }
+}
 
 std::vector<std::string> key_scan::take_found() {
   enough -= may_end_early() ? found.size() : 0;

@@ -44,6 +44,8 @@ public:
   void add(const protocol::bucket& bucket, uint32_t partitions);
   /// Drops the partitions before this one. @returns false if the bucket has no such partition.
   bool skip_to(uint64_t partition);
+  /// Begins at the partition of a client's cursor. @returns false if no listing of this bucket can have told it.
+  bool start_at(uint64_t told);
   /// Continues the first partition from a cursor. The pace may raise `enough`, so the question has to be complete.
   void resume(scan_place place);
   /// For RANDOMKEY: visits the partitions in a random order, each from a random key.
@@ -55,6 +57,9 @@ public:
   /// Takes the answer to the query with this index, as reply_of() makes it. @returns true if it has ended the round.
   bool take(size_t index, client_reply&& page);
   bool done() const;
+  /// Call it after each round. If the round has failed because a bucket was sharded, and no keys have been handed out,
+  /// the call begins again in the successor.
+  void follow(const std::vector<protocol::bucket>& buckets, uint32_t partitions);
   /// Hands out the keys that were found so far. The call cannot begin again afterwards.
   std::vector<std::string> take_found();
   /// For a call that fails or is given up: the queries that close its snapshots.
@@ -124,6 +129,9 @@ private:
   uint64_t seed_ = 0;
   uint32_t partitions_;
   bool is_sharded_;
+  bucket_id bucket_;
+  std::optional<partition_id> former_partition_; // The one partition that the bucket had before it was sharded.
+  bool may_be_former_cursor_ = false;
   bool wants_size_ = false; // The next round counts the keys of the first partition.
   cut_state cut_;
   cut_snapshots snapshots_;

@@ -78,6 +78,8 @@ struct cluster_view {
   const protocol::bucket* find_named(std::string_view name) const;
   const protocol::bucket* find_db(uint16_t db) const;
   const protocol::bucket* find_bucket(bucket_id id) const;
+  /// The same, or the bucket that has replaced it in a sharding job.
+  const protocol::bucket* find_or_follow(bucket_id id) const;
   const protocol::bucket& default_bucket() const;
   /// An error text if there is no such replica group; else empty.
   std::string check_group(std::string_view name) const;

@@ -184,7 +184,7 @@ result<void> run_kv_explain(call& c) {
 
 result<void> run_kv_snapshot(call& c) {
   const auto& bucket = c.client.bucket();
-  auto partitions = c.env.opts().partitions;
+  auto partitions = bucket.partition_count(c.env.opts().partitions);
   CREMA_TRY(auto number, parse_integer(c.args[1]));
   CREMA_CHECK(check_request_size(c.args));
   if (number < 0 || number >= (bucket.in_one_partition ? 1 : partitions))

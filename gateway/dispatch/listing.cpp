@@ -61,7 +61,9 @@ void ask_at_once(requester& requests, client_state& client, uint64_t sequence, k
   client_request request;
   request.what = client_request::kind::run;
   request.bucket = bucket;
-  request.partition = static_cast<partition_id>(client.info.id % client.env.opts().partitions);
+  const auto* settings = client.env.view().find_bucket(bucket);
+  auto partitions = settings != nullptr ? settings->partition_count(client.env.opts().partitions) : 1;
+  request.partition = static_cast<partition_id>(client.info.id % partitions);
   request.key = "-";
   request.value = protocol::strong::encode(protocol::strong::request{{scan.begin_at_once()}, false, {}});
   request.read_only = scan.what != key_scan::kind::flush;
@@ -97,6 +99,7 @@ void close_snapshots(request_port& port, key_scan& scan) {
 bool advance_scan(completion& done, key_scan& scan) {
   if (!scan.take(done.part, std::exchange(done.reply, {})))
     return false;
+  scan.follow(done.client.env.view().buckets, done.client.env.opts().partitions);
   if (scan.failed)
     done.reply.set_failure(*scan.failed);
   if (!scan.done() || is_due_at_once(scan, done.client)) // The first transaction may have run between the pages.
@@ -105,7 +108,6 @@ bool advance_scan(completion& done, key_scan& scan) {
 }
 
 result<void> apply_scan_options(const call& c, const commands::listing_options& options, key_scan& scan) {
-  scan.cursor = options.cursor;
   scan.enough = options.count;
   scan.examined_max = std::max(options.count, scan_keys_min);
   if (options.type)
@@ -113,7 +115,7 @@ result<void> apply_scan_options(const call& c, const commands::listing_options& 
   scan.scope = {std::string{options.group.value_or("")}, options.reachable};
   if (auto why = options.group ? c.client.view().check_group(*options.group) : ""; !why.empty())
     return fail("ERR " + why);
-  if (options.cursor != 0 && !scan.skip_to(scan_cursors::partition_of(options.cursor)))
+  if (!scan.start_at(options.cursor))
     return fail("ERR invalid cursor");
   return {};
 }

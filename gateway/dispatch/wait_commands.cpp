@@ -10,6 +10,7 @@ namespace {
 /// Asks the primaries, or waits a little if they were just asked. The part of a request is its index plus one, and that
 /// of a delay is 0.
 void ask_for_replicas(client_state& client, requester& requests, uint64_t sequence) {
+  client.replicas.follow(client.env.view(), client.env.opts().partitions);
   auto round = client.replicas.ask(client.env.steady_us());
   if (round.empty())
     requests.send({sequence, 0}, delay_request{});

@@ -43,7 +43,6 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
       : service(s), to(std::move(x)), bucket(std::move(b)), session(std::move(seen)), walk(std::move(w)) {}
 
   void start(uint64_t at) {
-    walk.cursor = at;
     auto go_on = [self = shared_from_this(), at](auto&&...) {
       self->walk.resume(self->service.env_.cursors.place_of(at, self->bucket.id));
       self->ask();
@@ -73,6 +72,7 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   }
 
   void write_round() {
+    walk.follow(service.env_.view().buckets, service.env_.opts().partitions);
     if (!walk.done() && walk.found.empty() && walk.is_atomic()) // A cut that fails still gets an error status.
       return ask();
     auto error = fault();
@@ -154,8 +154,7 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
       walk.scope.reachable = value == "true";
     else if (name == "limit" && !read_number(value, limit))
       return wrong("limit=" + value.substr(0, 64) + " (allowed: a number from 1 up)");
-    else if (name == "cursor" &&
-             !(read_number(value, cursor) && walk.skip_to(resp::scan_cursors::partition_of(cursor))))
+    else if (name == "cursor" && !(read_number(value, cursor) && walk.start_at(cursor)))
       return wrong("the cursor is none that a listing of this bucket has told");
     else if (name != "limit" && name != "cursor")
       return wrong("unknown parameter '" + name.substr(0, 64) +

@@ -81,6 +81,8 @@ problem problem_of(const failure& failed, bool write) {
     return make_problem("too_many_siblings", std::move(message));
   case errc::unseen:
     return make_problem("unseen", std::move(message));
+  case errc::moved:
+    return make_problem("busy", std::move(message));
   case errc::no_space:
     return make_problem("no_space", std::move(message));
   default:

@@ -106,8 +106,8 @@ void blocking_adapter::send(uint32_t request, protocol::strong::blocked_clients:
 bool blocking_adapter::has_left(uint64_t client) { return by_id_.at(client)->is_gone(); }
 
 vnode_id blocking_adapter::place_of(vnode_id home, std::string_view key) {
-  const auto* bucket = home_.env().view().find_bucket(home.bucket);
-  return bucket != nullptr ? vnode_id{home.bucket, bucket->partition_of(key, home_.env().opts().partitions)} : home;
+  const auto* bucket = home_.env().view().find_or_follow(home.bucket);
+  return bucket != nullptr ? vnode_id{bucket->id, bucket->partition_of(key, home_.env().opts().partitions)} : home;
 }
 
 bool blocking_adapter::can_cancel_many() { return home_.env().facts().all_speak(first_with_lock_modes); }

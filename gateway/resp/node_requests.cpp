@@ -49,9 +49,10 @@ std::vector<bucket_keys> as_listed(std::vector<bucket_keys> exact, const std::ve
                                    const cluster_view& view, uint32_t partitions, bool omits_empty) {
   auto all = std::move(exact);
   for (auto one : estimated) { // The estimates assume that every partition holds as much as those that were counted.
-    if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr && bucket->in_one_partition) {
-      one.keys /= partitions;
-      one.expiring /= partitions;
+    if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr) {
+      auto share = bucket->in_one_partition ? partitions : partitions / bucket->partition_count(partitions);
+      one.keys /= share;
+      one.expiring /= share;
     }
     if (std::none_of(all.begin(), all.end(), [&one](const auto& x) { return x.bucket == one.bucket; }))
       all.push_back(one);

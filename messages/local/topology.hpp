@@ -4,6 +4,7 @@
 #include "messages/client.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/topology/absence_watch.hpp"
+#include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/topology_costs.hpp"
 #include "protocol/topology/topology_progress.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -32,6 +33,13 @@ struct ring_wanted {};
 struct roles_wanted {
   uint64_t epoch = 0;
   protocol::roles_by_vnode roles;
+};
+
+/// The replica that leads the source of a sharding job -> ring manager. It is void in any other epoch than the one
+/// after `epoch`.
+struct sharding_wanted {
+  uint64_t epoch = 0;
+  protocol::sharding_step step;
 };
 
 /// Handoff -> ring manager, which passes it on to the gossiper: how far this node is with what the ring gives to it and

@@ -2,6 +2,7 @@
 
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
+#include "protocol/topology/sharding_job.hpp"
 
 namespace crema::protocol {
 
@@ -14,6 +15,8 @@ std::vector<event> events_between(const ring& before, const ring& after, node_id
     events.push_back(
         {event_kind::topology,
          me->name + (was != nullptr && was->is_vacated() ? " is no longer vacated" : " has joined the cluster")});
+  if (auto step = sharding_step_in_words(before, after); !step.empty())
+    events.push_back({event_kind::topology, std::move(step)});
 
   struct takeover {
     size_t partitions = 0;
@@ -26,7 +29,7 @@ std::vector<event> events_between(const ring& before, const ring& after, node_id
       continue;
     const auto* former = before.find(old->second.primary);
     const auto* b = after.find_bucket(vnode.bucket);
-    if (former == nullptr || b == nullptr)
+    if (former == nullptr || b == nullptr || b->stage != bucket_stage::serving)
       continue;
     auto was_deposed = roles.deposed.count(former->id) > 0 || after.find(former->id) == nullptr;
     auto& taken = by_former_primary[{was_deposed ? event_kind::failover : event_kind::handover, former->name}];

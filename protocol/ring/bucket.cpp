@@ -2,6 +2,8 @@
 
 #include "protocol/planted.hpp"
 
+#include <algorithm>
+
 namespace crema::protocol {
 
 const char* word_of(bucket_mode mode) {
@@ -34,6 +36,11 @@ void bucket::set_copies(uint32_t count) {
     if (*quorum == usual_quorum(mode, n))
       *quorum = usual_quorum(mode, count);
   n = count;
+}
+
+const bucket* successor_among(const std::vector<bucket>& all, bucket_id id) {
+  auto found = std::find_if(all.begin(), all.end(), [id](const bucket& b) { return b.predecessor == id; });
+  return found != all.end() ? &*found : nullptr;
 }
 
 bool bucket::owners_must_meet() const {

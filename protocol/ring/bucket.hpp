@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 namespace crema::protocol {
 
@@ -70,6 +71,13 @@ struct quorums {
   friend bool operator!=(const quorums& a, const quorums& b) { return !(a == b); }
 };
 
+/// The part of a bucket in a sharding job (docs/internals/sharding.md). Clients know only buckets that are serving.
+enum class bucket_stage : uint8_t {
+  serving = 0,
+  filling = 1, ///< It receives the copy of its predecessor.
+  retired = 2, ///< Its successor serves the db. It only answers whether earlier requests have run.
+};
+
 struct bucket {
   std::string name;
   bucket_id id = 0; ///< In front of every key. Never that of another bucket again. Of the configuration's: `db`.
@@ -95,6 +103,14 @@ struct bucket {
   zone_rules zones{};
   std::string primary_zone{}; ///< Strong: the zone of the primaries, where possible. Empty: that of the clients.
 
+  bucket_stage stage = bucket_stage::serving;
+  /// The bucket in one partition that this one replaces. Requests and push-backs may still name it.
+  std::optional<bucket_id> predecessor{};
+  /// Not 0: a sharded bucket uses only so many of the ring's partitions, beginning with the first. A power of two.
+  uint32_t shards = 0;
+
+  /// The number of partitions over which the slots are divided.
+  uint32_t partition_count(uint32_t ring_partitions) const { return shards != 0 ? shards : ring_partitions; }
   bool is_sharded() const { return has_primaries() && !in_one_partition; }
   /// True if it has n_per_zone in either of the ring's tables.
   bool counts_per_zone() const { return zones.n_per_zone != 0 || beside().zones.n_per_zone != 0; }
@@ -109,7 +125,7 @@ struct bucket {
   bool has_sessions() const { return protocol::has_sessions(mode); }
   bool is_convergent() const { return conflict == conflict_rule::crdt; }
   partition_id partition_of(std::string_view key, uint32_t partitions) const {
-    return protocol::partition_of(in_one_partition ? name : key, partitions);
+    return protocol::partition_of(in_one_partition ? name : key, partition_count(partitions));
   }
 
   quorums present() const { return {n, r, w, zones}; }
@@ -130,13 +146,16 @@ struct bucket {
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
                     a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy,
-                    a.ordered_pipelines, a.zones, a.primary_zone) ==
+                    a.ordered_pipelines, a.zones, a.primary_zone, a.stage, a.predecessor, a.shards) ==
            std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
                     b.other, b.created, b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy,
-                    b.ordered_pipelines, b.zones, b.primary_zone);
+                    b.ordered_pipelines, b.zones, b.primary_zone, b.stage, b.predecessor, b.shards);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };
+
+/// The bucket among `all` that replaces the one with this id. Null if there is none.
+const bucket* successor_among(const std::vector<bucket>& all, bucket_id id);
 
 /// How many owners a bucket has of each row of a ring's tables.
 struct copies {

@@ -1,6 +1,7 @@
 #include "protocol/ring/copysets.hpp"
 
 #include "protocol/ring/claim_groups.hpp"
+#include "protocol/ring/table_sections.hpp"
 
 #include <algorithm>
 #include <set>
@@ -71,10 +72,10 @@ bool has_fewer_peers(const ring_table& with_copysets, const ring_table& other) {
 bool lacks_copysets(const ring& now) {
   constexpr uint32_t partitions_max = 1024;
   auto width = now.owners.front().size();
+  auto rows = rows_of_shards(now, now.owners);
   return now.members.size() >= 2 * width && !now.job && now.groups.empty() && now.partitions() <= partitions_max &&
          std::all_of(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }) &&
-         std::any_of(now.buckets.begin(), now.buckets.end(), [](const bucket& b) { return !b.in_one_partition; }) &&
-         has_fewer_peers(claim_copysets(now.owners, now.members, static_cast<uint32_t>(width)), now.owners);
+         !rows.empty() && has_fewer_peers(claim_copysets(rows, now.members, static_cast<uint32_t>(width)), rows);
 }
 
 } // namespace crema::protocol

@@ -86,7 +86,10 @@ const former_member* ring::find_removed(std::string_view name) const {
 
 const bucket* ring::find_bucket(bucket_id id) const {
   auto i = std::lower_bound(buckets.begin(), buckets.end(), id, [](const auto& b, bucket_id x) { return b.id < x; });
-  return i != buckets.end() && i->id == id ? &*i : nullptr;
+  if (i != buckets.end() && i->id == id)
+    return &*i;
+  i = std::find_if(hidden.begin(), hidden.end(), [id](const bucket& b) { return b.id == id; });
+  return i != hidden.end() ? &*i : nullptr;
 }
 
 const replica_group* ring::group_of(node_id node) const {
@@ -147,7 +150,7 @@ void note_named(const ring& before, ring& next) {
 bool ring::has_placement_of(const ring& other) const {
   auto fields = [](const ring& x) {
     return std::tie(x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners, x.next,
-                    x.former, x.since, x.job, x.last_vacating);
+                    x.former, x.since, x.job, x.last_vacating, x.hidden, x.sharding);
   };
   return fields(*this) == fields(other);
 }
@@ -175,9 +178,15 @@ bool ring::uses_sites() const {
          std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_zone_settings(); });
 }
 
+bool ring::uses_sharding_jobs() const {
+  return !hidden.empty() ||
+         std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.predecessor.has_value(); });
+}
+
 bool ring::is_readable_by(uint16_t version) const {
   auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
   return (settings.empty() || version >= first_with_collections) && (!uses_sites() || version >= first_with_sites) &&
+         (!uses_sharding_jobs() || version >= first_with_sharding_jobs) &&
          (!orders_pipelines() || version >= first_with_transactions) &&
          (!uses_eviction() || version >= first_with_eviction) &&
          (version >= first_with_convergent_types ||

@@ -93,6 +93,22 @@ struct topology_job {
   }
 };
 
+/// The sharding of a bucket that is in one partition (protocol/topology/sharding_job.hpp).
+struct sharding_job {
+  uint64_t id = 0; ///< The epoch that began it.
+  bucket_id source = 0;
+  bucket_id target = 0; ///< A new one whenever the job begins again.
+  uint64_t term = 0;    ///< The term of the source's primary, which fills `target`.
+  bool paused = false;
+  bool has_failed = false; ///< The job has paused itself.
+  std::string note{};      ///< The reason why it last began again.
+
+  friend bool operator==(const sharding_job& a, const sharding_job& b) {
+    return std::tie(a.id, a.source, a.target, a.term, a.paused, a.has_failed, a.note) ==
+           std::tie(b.id, b.source, b.target, b.term, b.paused, b.has_failed, b.note);
+  }
+};
+
 /// owners[p] = the nodes that own partition p, most preferred first, all distinct. A bucket with a smaller N uses the
 /// first N.
 using ring_table = std::vector<std::vector<node_id>>;
@@ -148,12 +164,14 @@ struct ring {
   uint32_t next_id = 0; ///< No member had this id or a higher one.
   std::vector<replica_group> groups;
   std::vector<bucket> buckets;               ///< Sorted by id.
+  std::vector<bucket> hidden;                ///< The filling and retired buckets, which have roles but no clients.
   bucket_id next_bucket = first_of_run_time; ///< No bucket had this id or a higher one.
   ring_table owners;
   ring_table next;             ///< Empty, unless joint.
   ring_table former;           ///< Empty, or of as many partitions.
   std::vector<uint64_t> since; ///< By partition: the epoch in which its owners, next or former were last changed.
   std::optional<topology_job> job;
+  std::optional<sharding_job> sharding;
   /// Of strong buckets: who serves a partition, and who may take over (protocol/topology/topology_roles.hpp).
   std::map<vnode_id, strong::partition_roles> roles;
   /// Clients by name, and what each may do, in the words of the gateway (gateway/acl/user.hpp).
@@ -171,6 +189,8 @@ struct ring {
   bool orders_pipelines() const;
   /// True if a bucket has a setting for zones, or a member is or was vacated, or is fenced.
   bool uses_sites() const;
+  /// True if a bucket is being sharded, or has been.
+  bool uses_sharding_jobs() const;
   /// False if a node with this message version could not read the settings, or the data that they allow.
   bool is_readable_by(uint16_t version) const;
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }
@@ -182,7 +202,10 @@ struct ring {
   uint64_t last_fencing() const;
   /// The last one of that name.
   const former_member* find_removed(std::string_view name) const;
+  /// Also finds hidden buckets.
   const bucket* find_bucket(bucket_id id) const;
+  /// The bucket that serves in place of a retired one, even after that has been dropped. Null if there is none.
+  const bucket* successor_of(bucket_id id) const { return successor_among(buckets, id); }
   const replica_group* group_of(node_id node) const;
   bool joint() const { return !next.empty(); }
   /// True if the rings differ at most in their epochs, strong roles, users and settings.

@@ -18,10 +18,13 @@ constexpr uint8_t format_settings = 7;    // With settings, and all that 6 has. 
 constexpr uint8_t format_budgets = 8;     // With the budgets of buckets, and all that 7 has. Message version 29.
 constexpr uint8_t format_pipelines = 9;   // With ordered_pipelines, and all that 8 has. Message version 30.
 constexpr uint8_t format_sites = 10;      // With zone settings and vacating, and all that 9 has. Message version 31.
+constexpr uint8_t format_sharding = 11;   // With sharding jobs, and all that 10 has. Message version 31.
 
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
   auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (x.uses_sharding_jobs())
+    return format_sharding;
   if (x.uses_sites())
     return format_sites;
   if (x.orders_pipelines())
@@ -113,7 +116,25 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t
       out.u8(b.ordered_pipelines ? 1 : 0);
     if (its_format >= format_sites)
       out.bytes(b.primary_zone);
+    if (its_format >= format_sharding) {
+      out.u8(static_cast<uint8_t>(b.stage));
+      out.varint(b.predecessor ? *b.predecessor + 1U : 0);
+      out.varint(b.shards);
+    }
   }
+}
+
+void write_sharding(byte_writer& out, const std::optional<sharding_job>& x) {
+  out.u8(x ? 1 : 0);
+  if (!x)
+    return;
+  out.varint(x->id);
+  out.be16(x->source);
+  out.be16(x->target);
+  out.varint(x->term);
+  out.u8(x->paused ? 1 : 0);
+  out.u8(x->has_failed ? 1 : 0);
+  out.bytes(x->note);
 }
 
 void write_nodes(byte_writer& out, const std::set<node_id>& nodes) {
@@ -262,6 +283,15 @@ bool read_enum(byte_reader& in, Enum last, Enum& x) {
   return read <= static_cast<uint8_t>(last);
 }
 
+bool read_shards(byte_reader& in, bucket& b) {
+  auto has_stage = read_enum(in, bucket_stage::retired, b.stage);
+  auto predecessor = in.varint(), shards = in.varint();
+  if (predecessor != 0)
+    b.predecessor = static_cast<bucket_id>(predecessor - 1);
+  b.shards = static_cast<uint32_t>(shards);
+  return has_stage && predecessor <= UINT16_MAX && shards <= slot_count && (shards & (shards - 1)) == 0;
+}
+
 bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buckets) {
   auto count = in.varint();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
@@ -289,11 +319,29 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     b.ordered_pipelines = its_format >= format_pipelines && in.u8() != 0;
     if (its_format >= format_sites)
       b.primary_zone = in.bytes();
+    if (its_format >= format_sharding && !read_shards(in, b))
+      return false;
     if (!buckets.empty() && buckets.back().id >= b.id)
       return false;
     buckets.push_back(std::move(b));
   }
   return in.ok();
+}
+
+/// Reads the hidden buckets and the job. @returns false if they do not fit the ring's other buckets.
+bool read_sharding(byte_reader& in, ring& x) {
+  if (!read_buckets(in, format_sharding, x.hidden))
+    return false;
+  if (in.u8() != 0)
+    x.sharding = {in.varint(), in.be16(), in.be16(), in.varint(), in.u8() != 0, in.u8() != 0, std::string{in.bytes()}};
+  auto all_fit = [&x](const std::vector<bucket>& all, bool are_serving) {
+    return std::all_of(all.begin(), all.end(), [&](const bucket& b) {
+      return (b.stage == bucket_stage::serving) == are_serving && b.shards <= x.partitions();
+    });
+  };
+  return all_fit(x.buckets, true) && all_fit(x.hidden, false) &&
+         (!x.sharding ||
+          (x.find_bucket(x.sharding->source) != nullptr && x.find_bucket(x.sharding->target) != nullptr));
 }
 
 bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
@@ -312,7 +360,7 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
     x.removed.push_back(std::move(m));
   }
   read_groups(in, x.groups);
-  if (!read_buckets(in, its_format, x.buckets))
+  if (!read_buckets(in, its_format, x.buckets) || (its_format >= format_sharding && !read_sharding(in, x)))
     return false;
   x.next_bucket = in.be16();
   if (its_format >= format_roles)
@@ -361,6 +409,10 @@ std::string encode_ring(const ring& x) {
   }
   write_groups(out, x.groups);
   write_buckets(out, x.buckets, its_format);
+  if (its_format >= format_sharding) {
+    write_buckets(out, x.hidden, its_format);
+    write_sharding(out, x.sharding);
+  }
   out.be16(x.next_bucket);
   if (its_format >= format_roles)
     write_roles(out, x.roles);
@@ -387,7 +439,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_sites))
+  if (its_format != format_first && (its_format < format || its_format > format_sharding))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

@@ -142,7 +142,8 @@ partition_use budget_pool::least_remote_use() const {
   for (const auto& x : parts_)
     if (x.here != role::remote)
       local.push_back(x.use);
-  if (!is_hashed_ || local.size() < quantiles || local.size() == parts_.size())
+  auto has_whole_dbs = parts_.size() > width_ && parts_.size() % width_ != 0; // Their sizes say nothing of others.
+  if (!is_hashed_ || has_whole_dbs || local.size() < quantiles || local.size() == parts_.size())
     return {};
   auto low = local.begin() + static_cast<std::ptrdiff_t>(local.size() / quantiles);
   std::nth_element(local.begin(), low, local.end(), [](auto a, auto b) { return a.bytes < b.bytes; });

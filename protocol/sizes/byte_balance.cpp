@@ -1,6 +1,7 @@
 #include "protocol/sizes/byte_balance.hpp"
 
 #include "base/tunable.hpp"
+#include "protocol/ring/table_sections.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -20,8 +21,10 @@ public:
   byte_balance(const ring& now, ring_table next, const topology_draft& draft, const bytes_by_vnode& bytes,
                bool has_copysets)
       : table_(std::move(next)), trades_rows_(has_copysets || !draft.groups.empty()), partitions_(table_.size()) {
-    for (size_t p = 0; p < table_.size(); ++p)
+    for (size_t p = 0; p < table_.size(); ++p) {
       partitions_[p].by_position.resize(draft.members.size());
+      partitions_[p].section = end_of_section(now, p);
+    }
     for (const auto& b : places_of(now, draft.buckets))
       for (auto x = bytes.lower_bound({b.bucket, 0}); x != bytes.end() && x->first.bucket == b.bucket; ++x)
         add(now, x->first, b.then, static_cast<double>(x->second));
@@ -48,7 +51,7 @@ public:
       auto is_large = i < large_partitions_max && size_of(order[i]) > least;
       if (is_large)
         large.push_back(order[i]);
-      if (is_large || i + light_partners_max >= order.size())
+      if (is_large || i + light_partners_max >= order.size() || partitions_[order[i]].section < order.size())
         partners.push_back(order[i]);
     }
     auto traded = true;
@@ -63,6 +66,7 @@ private:
   struct partition_bytes {
     std::vector<double> by_position; ///< A bucket with a smaller N is only at the first positions of a row.
     std::map<node_id, double> held;  ///< The bytes that a node has, or is getting already.
+    uint32_t section = 0;            ///< Trades stay within a section of the table, which keeps its balance.
   };
   struct disk {
     const member* owner = nullptr;
@@ -137,11 +141,13 @@ private:
            (crowding_of(x.ours) == crowding_of(table_[p]) && crowding_of(x.theirs) == crowding_of(table_[x.partner]));
   }
 
+  bool may_trade(size_t a, size_t b) const { return a != b && partitions_[a].section == partitions_[b].section; }
+
   bool make_best_trade(size_t p, const std::vector<size_t>& partners) {
     auto best_cost = -1e-6 * mean_ * size_of(p); // Rounding errors are no gain.
     trade best, x;
     for (auto partner : partners)
-      for (size_t i = 0; partner != p && i < (trades_rows_ ? 1 : table_[p].size()); ++i) {
+      for (size_t i = 0; may_trade(p, partner) && i < (trades_rows_ ? 1 : table_[p].size()); ++i) {
         x.partner = partner;
         x.ours = table_[trades_rows_ ? partner : p];
         x.theirs = table_[trades_rows_ ? p : partner];

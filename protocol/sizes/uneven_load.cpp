@@ -1,5 +1,7 @@
 #include "protocol/sizes/uneven_load.hpp"
 
+#include "protocol/topology/topology_costs.hpp"
+
 #include <cmath>
 
 namespace crema::protocol {
@@ -24,6 +26,31 @@ std::vector<std::string> uneven_load(const ring& known, const cluster_sizes& siz
                          : b->db == 0   ? ". Cluster-aware clients need `CONFIG SET cluster-clients owners`"
                                         : ""));
     }
+  return notes;
+}
+
+std::vector<std::string> uneven_data(const ring& known, const cluster_sizes& sizes) {
+  constexpr uint64_t bytes_min = uint64_t{16} << 20;
+  auto owned = bytes_owned(known, sizes.bytes);
+  auto fullness = [&owned](const member& m) { return owned[m.id] / m.weight; };
+  const member* emptiest = nullptr;
+  for (const auto& m : known.members)
+    if (m.state == member_state::full && (emptiest == nullptr || fullness(m) < fullness(*emptiest)))
+      emptiest = &m;
+  std::vector<std::string> notes;
+  for (const auto& b : known.buckets) {
+    auto size = sizes.buckets.find(b.id);
+    if (!b.in_one_partition || known.job || known.sharding || emptiest == nullptr || size == sizes.buckets.end())
+      continue;
+    auto partition = b.partition_of({}, known.partitions());
+    const auto& owner = *known.find(known.owners[partition].front());
+    auto bytes = size->second.bytes;
+    if (bytes >= bytes_min && 2 * bytes > owned[owner.id] && fullness(owner) > 2 * fullness(*emptiest) &&
+        !known.owns(emptiest->id, partition, b.n))
+      notes.push_back("bucket " + b.name + " has " + bytes_in_words(bytes) + " in one partition, so " + owner.name +
+                      " is much fuller than " + emptiest->name + ": `crema ctl bucket shard " + std::to_string(b.db) +
+                      "` spreads it over all nodes");
+  }
   return notes;
 }
 

@@ -43,8 +43,14 @@ struct drop_bucket {
   std::string name;
 };
 
+/// Turns a strong bucket in one partition into a sharded one, while it serves (sharding_job.hpp).
+struct shard_bucket {
+  std::string name;
+};
+
 std::string to_words(const create_bucket& x);
 std::string to_words(const set_bucket& x);
 std::string to_words(const drop_bucket& x);
+std::string to_words(const shard_bucket& x);
 
 } // namespace crema::protocol

@@ -60,6 +60,8 @@ void pending_plans::on_epoch(const ring& before, const ring& now) {
     after = as_next_epoch(now, std::move(after));
     if (after.job && after.job->id == planned_for)
       after.job->id = after.epoch;
+    if (after.sharding && after.sharding->id == planned_for)
+      after.sharding->id = after.epoch;
     for (auto& b : after.buckets)
       if (b.created == planned_for)
         b.created = after.epoch;

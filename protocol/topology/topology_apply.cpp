@@ -229,6 +229,10 @@ private:
     return {};
   }
 
+  static reason apply(const shard_bucket& c) {
+    return to_words(c) + ": cannot be combined with other changes (allowed: a plan of its own)";
+  }
+
   // -- Their parts --
 
   reason change(bucket& b, const bucket_settings& to, const std::string& what) const {

@@ -36,6 +36,7 @@ struct words {
   std::string operator()(const create_bucket& x) const { return to_words(x); }
   std::string operator()(const set_bucket& x) const { return to_words(x); }
   std::string operator()(const drop_bucket& x) const { return to_words(x); }
+  std::string operator()(const shard_bucket& x) const { return to_words(x); }
 };
 
 } // namespace

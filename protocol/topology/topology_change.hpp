@@ -76,8 +76,9 @@ struct return_node {
   std::string name;
 };
 
-using topology_change = std::variant<join_node, leave_node, remove_node, replace_node, set_weight, set_zone, set_groups,
-                                     set_group, rebalance, create_bucket, set_bucket, drop_bucket, return_node>;
+using topology_change =
+    std::variant<join_node, leave_node, remove_node, replace_node, set_weight, set_zone, set_groups, set_group,
+                 rebalance, create_bucket, set_bucket, drop_bucket, return_node, shard_bucket>;
 
 /// "join n4", "set the weight of n2 to 3", ...
 std::string to_words(const topology_change& change);

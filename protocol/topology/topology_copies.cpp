@@ -25,14 +25,14 @@ std::vector<bucket_places> places_of(const ring& now, const std::vector<bucket>&
   std::vector<bucket_places> places;
   for (const auto& b : drafted)
     if (const auto* before = now.find_bucket(b.id); before != nullptr)
-      places.push_back({before->n, b.n, b.id, only_partition(now, b)});
+      places.push_back({before->n, b.n, b.id, only_partition(now, b), b.shards});
   return places;
 }
 
 std::vector<bucket_places> places_of(const ring& joint) {
   std::vector<bucket_places> places;
   for (const auto& b : joint.buckets)
-    places.push_back({b.n, numbers_to_be(joint, b).n, b.id, only_partition(joint, b)});
+    places.push_back({b.n, numbers_to_be(joint, b).n, b.id, only_partition(joint, b), b.shards});
   return places;
 }
 
@@ -85,7 +85,7 @@ ring_table next_in_use(const ring& x) {
 std::vector<partition_id> partitions_in_use(const ring& x, const bucket& b) {
   if (auto only = only_partition(x, b))
     return {*only};
-  std::vector<partition_id> all(x.partitions());
+  std::vector<partition_id> all(b.partition_count(x.partitions()));
   std::iota(all.begin(), all.end(), 0);
   return all;
 }
@@ -93,10 +93,10 @@ std::vector<partition_id> partitions_in_use(const ring& x, const bucket& b) {
 std::vector<partition_id> partitions_in_use(const ring& x) {
   std::set<partition_id> used;
   for (const auto& b : x.buckets) {
-    auto only = only_partition(x, b);
-    if (!only)
-      return partitions_in_use(x, b);
-    used.insert(*only);
+    auto own = partitions_in_use(x, b);
+    if (own.size() == x.partitions())
+      return own;
+    used.insert(own.begin(), own.end());
   }
   return {used.begin(), used.end()};
 }

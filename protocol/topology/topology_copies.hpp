@@ -17,8 +17,9 @@ struct bucket_places {
   uint32_t now = 0, then = 0;
   bucket_id bucket = 0;
   std::optional<partition_id> only{}; ///< Set if the bucket has one partition.
+  uint32_t shards = 0;                ///< As bucket::shards.
 
-  bool has(size_t partition) const { return !only || *only == partition; }
+  bool has(size_t partition) const { return only ? *only == partition : shards == 0 || partition < shards; }
 };
 /// Of the buckets that there are and will be.
 /// @param drafted with the numbers that are to be.

@@ -1,6 +1,7 @@
 #include "protocol/topology/topology_draft.hpp"
 
 #include "base/text.hpp"
+#include "protocol/ring/claim_groups.hpp"
 #include "protocol/ring/zone_copies.hpp"
 
 #include <algorithm>
@@ -75,6 +76,12 @@ std::vector<member> topology_draft::staying() const {
   std::vector<member> result;
   std::copy_if(members.begin(), members.end(), std::back_inserter(result), [](const member& m) { return m.stays(); });
   return result;
+}
+
+ring_table topology_draft::deal(const ring_table& rows) const {
+  auto count = static_cast<uint32_t>(rows.size());
+  return groups.empty() ? claim(rows, staying(), count, owners_per_partition)
+                        : claim_groups(rows, staying(), groups, count);
 }
 
 member* topology_draft::find(const std::string& name) {

@@ -36,6 +36,8 @@ struct topology_draft {
   /// As if it had never come.
   void forget(node_id node);
 
+  /// Deals these rows to the members that stay.
+  ring_table deal(const ring_table& rows) const;
   /// @returns why this cannot be, as a whole; empty: it can.
   std::string check(const ring& now) const;
 };

@@ -2,6 +2,7 @@
 
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/fencing.hpp"
+#include "protocol/topology/sharding_job.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -19,12 +20,17 @@ std::vector<node_id> other_row(const ring& x, const ring_table& table, size_t p)
 
 } // namespace
 
+void review_buckets(const ring& now, ring& after) {
+  review_sharding(now, after);
+  for (auto x = after.roles.begin(); x != after.roles.end();)
+    x = after.find_bucket(x->first.bucket) != nullptr ? std::next(x) : after.roles.erase(x);
+}
+
 ring as_next_epoch(const ring& now, ring after) {
   assert(keeps_fences(now, after));
   after.epoch = now.epoch + 1;
   after.since.resize(after.owners.size());
-  for (auto x = after.roles.begin(); x != after.roles.end();) // A bucket may have been dropped.
-    x = after.find_bucket(x->first.bucket) != nullptr ? std::next(x) : after.roles.erase(x);
+  review_buckets(now, after);
   auto same_numbers = std::all_of(after.buckets.begin(), after.buckets.end(), [&](const bucket& b) {
     if (b.counts_per_zone() && moves_between_zones(now.members, after.members))
       return false;

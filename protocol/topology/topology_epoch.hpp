@@ -9,4 +9,8 @@ namespace crema::protocol {
 /// to be or those that were differ, be it in their order only: a bucket with fewer owners sees other ones then.
 ring as_next_epoch(const ring& now, ring after);
 
+/// The part of that which a forced epoch needs too: hidden buckets follow the others, and dropped ones lose their
+/// roles.
+void review_buckets(const ring& now, ring& after);
+
 } // namespace crema::protocol

@@ -4,8 +4,10 @@
 #include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
+#include "protocol/ring/table_sections.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
+#include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_moves.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "protocol/topology/zone_risks.hpp"
@@ -226,9 +228,11 @@ private:
 
   ring_table dealt(const ring& base) const {
     auto draft = draft_of(base);
-    if (!draft.groups.empty())
-      return claim_groups(base.owners, draft.members, draft.groups, base.partitions());
-    return claim(base.owners, draft.members, base.partitions(), draft.owners_per_partition);
+    return deal_sections(base, base.owners, [&draft](const ring_table& rows) {
+      auto count = static_cast<uint32_t>(rows.size());
+      return draft.groups.empty() ? claim(rows, draft.members, count, draft.owners_per_partition)
+                                  : claim_groups(rows, draft.members, draft.groups, count);
+    });
   }
 
   /// For partitions of which no owner is left: who has a part of it, or else who is to own it.
@@ -299,6 +303,7 @@ private:
     }
     if (!x.joint() && x.former.empty())
       x.job.reset(); // Nothing is copied.
+    review_buckets(now_, x);
   }
 
   const ring& now_;

@@ -1,16 +1,18 @@
 #include "protocol/topology/topology_plan.hpp"
 
 #include "protocol/planted.hpp"
-#include "protocol/ring/claim_groups.hpp"
 #include "protocol/ring/copysets.hpp"
+#include "protocol/ring/table_sections.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/sizes/byte_balance.hpp"
+#include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_moves.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 
@@ -42,9 +44,7 @@ ring_table deal(const ring& now, const ring_table& owners, const ring_table& wan
   if (draft.only_replaced)
     return wanted;
   auto had = now.joint() ? held(owners, wanted) : wanted;
-  if (!draft.groups.empty())
-    return claim_groups(had, draft.staying(), draft.groups, now.partitions());
-  return claim(had, draft.staying(), now.partitions(), draft.owners_per_partition);
+  return deal_sections(now, had, [&draft](const ring_table& rows) { return draft.deal(rows); });
 }
 
 /// Copies that the change under way does not already make.
@@ -65,10 +65,13 @@ std::optional<ring_table> better_with_copysets(const ring& now, const ring_table
   auto is_requested = changes.size() == 1 && std::holds_alternative<rebalance>(changes.front()) && next == running;
   auto only_joins =
       std::all_of(changes.begin(), changes.end(), [](const auto& x) { return std::holds_alternative<join_node>(x); });
-  if (!(is_requested || only_joins) || !draft.groups.empty() || partitions_in_use(now).size() < now.partitions())
+  if (!(is_requested || only_joins) || !draft.groups.empty() ||
+      std::all_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::in_one_partition)))
     return std::nullopt;
-  auto table =
-      balance_bytes(now, claim_copysets(running, draft.staying(), draft.owners_per_partition), draft, bytes, true);
+  auto divide = [&draft](const ring_table& rows) {
+    return claim_copysets(rows, draft.staying(), draft.owners_per_partition);
+  };
+  auto table = balance_bytes(now, deal_sections(now, running, divide), draft, bytes, true);
   auto cost_of = [&](const ring_table& x) {
     auto made = copies_to_make(now.owners, x, places_of(now, draft.buckets));
     return now.joint() ? beyond(made, now) : made.size();
@@ -77,7 +80,8 @@ std::optional<ring_table> better_with_copysets(const ring& now, const ring_table
   for (const auto& [vnode, size] : bytes)
     total += size;
   auto is_young = !bytes.empty() && total <= (is_served(now) ? young_cluster_bytes_max : 0);
-  if (has_fewer_peers(table, next) && (is_requested || is_young || cost_of(table) <= cost_of(next)))
+  if (has_fewer_peers(rows_of_shards(now, table), rows_of_shards(now, next)) &&
+      (is_requested || is_young || cost_of(table) <= cost_of(next)))
     return table;
   return std::nullopt;
 }
@@ -127,6 +131,8 @@ std::vector<topology_change> with_bucket_names(const ring& now, std::vector<topo
       resolve(set->name);
     else if (auto* drop = std::get_if<drop_bucket>(&change))
       resolve(drop->name);
+    else if (auto* shard = std::get_if<shard_bucket>(&change))
+      resolve(shard->name);
   return changes;
 }
 
@@ -266,6 +272,8 @@ std::string why_not_to_follow(const ring& now, const topology_draft& draft, cons
 or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topology_change>& asked,
                                         const planning& given) {
   const auto changes = with_bucket_names(now, asked);
+  if (const auto* shard = changes.size() == 1 ? std::get_if<shard_bucket>(&changes.front()) : nullptr)
+    return plan_sharding(now, *shard, given);
   if (auto plan = give_up_leaving(now, changes))
     return std::move(*plan);
   if (auto plan = change_buckets_only(now, changes, given))

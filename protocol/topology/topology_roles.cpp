@@ -13,10 +13,11 @@ namespace {
 
 template <class Visit>
 void for_each_strong(const ring& x, Visit visit) {
-  for (const auto& b : x.buckets)
-    if (b.has_primaries())
-      for (auto vnode : strong_vnodes(x, b))
-        visit(vnode);
+  for (const auto* all : {&x.buckets, &x.hidden})
+    for (const auto& b : *all)
+      if (b.has_primaries())
+        for (auto vnode : strong_vnodes(x, b))
+          visit(vnode);
 }
 
 bool is_gone(const ring& x, node_id node) {
@@ -55,8 +56,9 @@ std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket) {
   if (bucket.in_one_partition)
     return {vnode_id{bucket.id, bucket.partition_of({}, ring.partitions())}};
   std::vector<vnode_id> all;
-  all.reserve(ring.partitions());
-  for (uint32_t p = 0; p < ring.partitions(); ++p)
+  auto count = bucket.partition_count(ring.partitions());
+  all.reserve(count);
+  for (uint32_t p = 0; p < count; ++p)
     all.push_back({bucket.id, static_cast<partition_id>(p)});
   return all;
 }

@@ -13,7 +13,9 @@ namespace crema::protocol {
 namespace {
 
 std::string the_change(const ring& now) {
-  return "the change" + (now.job ? " of epoch " + std::to_string(now.job->id) : std::string());
+  return "the change" + (now.job        ? " of epoch " + std::to_string(now.job->id)
+                         : now.sharding ? " of epoch " + std::to_string(now.sharding->id)
+                                        : std::string());
 }
 
 /// Why there is nothing to complete, cancel or pause.
@@ -72,9 +74,12 @@ or_refused<ring> settle_change(const ring& now) {
 }
 
 or_refused<ring> cancel_change(const ring& now) {
-  if (!now.joint())
+  if (!now.joint() && !now.sharding)
     return not_joint(now, "cancel");
   auto after = now;
+  after.sharding.reset();
+  if (!now.joint())
+    return as_next_epoch(now, std::move(after));
   after.next.clear();
   after.job.reset();
   for (auto& b : after.buckets)
@@ -104,13 +109,18 @@ or_refused<ring> cancel_change(const ring& now) {
 
 or_refused<ring> pause_change(const ring& now, bool paused) {
   auto what = std::string(paused ? "pause" : "resume");
-  if (!now.joint())
+  if (!now.joint() && !now.sharding)
     return not_joint(now, what);
-  if (now.job->paused == paused)
+  if ((!now.joint() || now.job->paused == paused) && (!now.sharding || now.sharding->paused == paused))
     return refused{what + ": " + the_change(now) + (paused ? " already is paused" : " is not paused") +
                    " (allowed: " + (paused ? "resume" : "pause") + ")"};
   auto after = now;
-  after.job->paused = paused;
+  if (now.joint())
+    after.job->paused = paused;
+  if (now.sharding) {
+    after.sharding->paused = paused;
+    after.sharding->has_failed = now.sharding->has_failed && paused;
+  }
   return as_next_epoch(now, std::move(after));
 }
 

@@ -66,7 +66,7 @@ private:
   row_counts rows_of(const bucket& b) {
     auto n = numbers_to_be(ring_, b).n;
     row_counts own;
-    auto& rows = b.in_one_partition ? own : sharded_rows_[n];
+    auto& rows = b.in_one_partition || b.shards != 0 ? own : sharded_rows_[n];
     if (rows.empty())
       for (auto p : partitions_in_use(ring_, b)) {
         const auto& row = (ring_.joint() ? ring_.next : ring_.owners)[p];

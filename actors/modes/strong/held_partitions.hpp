@@ -27,7 +27,8 @@ struct held_partition {
       size = budget_board::replica_size{counts->bytes, counts->keys, counts->expiring};
     if (size)
       size->offer = primary() != nullptr ? primary()->next_offer(is_tick) : protocol::victim_offer{};
-    partition->settings().budget = env.shared.write().budgets.report(id, std::move(size));
+    if (partition->stage() == protocol::bucket_stage::serving)
+      partition->settings().budget = env.shared.write().budgets.report(id, std::move(size));
   }
   /// The same between ticks, when a partition without a budget pays nothing.
   void follow_budget(const node_env& env) {
@@ -70,6 +71,13 @@ struct held_partitions {
   protocol::strong::round_pace pace;
   uint64_t unsealed_units = 0; ///< The work of the requests whose changes are in open entries.
 };
+
+/// Sends a message between primaries. It is dropped if the partition has no primary yet.
+inline void send_to_primary(shard_context context, vnode_id partition, const protocol::strong::log_message& m) {
+  const auto& all = context.ring().roles;
+  if (auto roles = all.find(partition); roles != all.end())
+    context.send(roles->second.primary, partition, m);
+}
 
 inline protocol::strong::wall_time wall_time_of(const node_env& env) {
   auto confirmed = env.time_is_confirmed();

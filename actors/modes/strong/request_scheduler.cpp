@@ -86,7 +86,8 @@ replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::a
   a.request = x.to.request;
   a.data = std::move(x.reply);
   if (x.refused) {
-    a.status = errc::late; // Coordinators of all releases ask again after this one, until their deadline.
+    // Coordinators of all releases ask again after `late`, until their deadline.
+    a.status = x.has_moved ? errc::moved : errc::late;
     a.not_run = !x.has_run && !protocol::planted(protocol::bug::refusal_called_unknown);
     return a;
   }
@@ -301,9 +302,9 @@ void request_scheduler::release_attempts(held_partition& x) {
     waiting_.release(id, wait_reason::attempt);
 }
 
-void request_scheduler::on_transaction(const protocol::strong::log_message& m) {
-  if (auto* x = transactions_.receive(m))
-    run_line(*x, true);
+void request_scheduler::on_transaction(held_partition& x, const protocol::strong::log_message& m) {
+  transactions_.receive(x, m);
+  run_line(x, true);
 }
 
 bool request_scheduler::may_step(const held_partition& x, bool in_turn) const {

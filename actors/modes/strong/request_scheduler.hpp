@@ -42,7 +42,7 @@ public:
   protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys);
 
   /// Handles a message from the primary of another partition, and runs the requests that have waited for it.
-  void on_transaction(const protocol::strong::log_message& m);
+  void on_transaction(held_partition& x, const protocol::strong::log_message& m);
   transaction_service& transactions() { return transactions_; }
   const transaction_service& transactions() const { return transactions_; }
 

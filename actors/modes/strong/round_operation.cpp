@@ -10,7 +10,8 @@
 namespace crema {
 
 void round_operation::start() {
-  read_ = protocol::strong::divided_read::of(request.value, context_.peers.ring().partitions());
+  read_ =
+      protocol::strong::divided_read::of(request.value, bucket->partition_count(context_.peers.ring().partitions()));
   read_ ? next_round() : strong_operation::start();
 }
 

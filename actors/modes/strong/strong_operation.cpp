@@ -62,7 +62,8 @@ const protocol::strong::partition_roles* strong_operation::roles() const {
 
 bool strong_operation::is_outdated(const protocol::ring& ring) const {
   auto found = ring.roles.find({bucket->id, partition});
-  return ring.since_of(partition) > epoch_ || (found != ring.roles.end() && found->second.since > epoch_);
+  return is_retired() || ring.since_of(partition) > epoch_ ||
+         (found != ring.roles.end() && found->second.since > epoch_);
 }
 
 /// Chooses the request's home. That must not change once a copy may have run, because only home keeps the reply.
@@ -182,6 +183,8 @@ bool strong_operation::would_wait_in_vain() const {
 void strong_operation::ask_primary() {
   if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
     return on_deadline();
+  if (is_retired() && (!may_have_run() || request.read_only || protocol::planted(protocol::bug::retry_skips_source)))
+    return context_.move_to_successor(*this);
   if (protocol::planted(protocol::bug::retry_follows_hint) && !request.needs_outcome)
     follow_hint();
   const auto* known = roles();
@@ -331,7 +334,12 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
     return ask_primary();
   may_have_run_ = may_have_run_ || !answer.not_run;
   refusal_ = std::move(answer.data);
-  if (answer.status == errc::not_owner || answer.status == errc::stale_epoch) // Another one is by now.
+  if (answer.status == errc::moved) {
+    may_have_run_ = inquires_ = false;
+    if (is_retired())
+      return context_.move_to_successor(*this);
+    context_.port.want_ring();
+  } else if (answer.status == errc::not_owner || answer.status == errc::stale_epoch) // Another one is by now.
     context_.port.want_ring();
   else if (leave_common_home())
     return;
@@ -407,8 +415,8 @@ void strong_operation::explain(explanation::fields& summary) const {
   summary.emplace_back("epoch", std::to_string(context_.peers.ring().epoch));
   summary.emplace_back("asked_primary", std::to_string(asked_));
   if (request.crosses)
-    summary.emplace_back("partitions",
-                         protocol::ranges(declared_partitions(request, context_.peers.ring().partitions())));
+    summary.emplace_back("partitions", protocol::ranges(declared_partitions(
+                                           request, bucket->partition_count(context_.peers.ring().partitions()))));
   if (!waits_for_.empty())
     summary.emplace_back("waited_for", waits_for_);
   if (const auto* known = roles()) {

@@ -10,6 +10,8 @@
 // committed, the operation waits for up to a minute beyond its deadline, but sends no copy, because the reply may be
 // forgotten by then.
 //
+// When a sharding job has retired the bucket, the request moves to the successor, but only if no copy of it has run.
+//
 // The primary may let this node look at the partition by itself for a while
 // (protocol/modes/strong/primary/committed_reads.hpp).
 #pragma once
@@ -46,6 +48,8 @@ public:
   std::string_view waits_for() const override { return waits_for_; }
   bool has_primary() const override { return true; }
   bool is_outdated(const protocol::ring& ring) const override;
+  /// A retired bucket is not dropped while it has the reply to a pop that is still awaited.
+  bool outlives_bucket() const override { return !may_have_run() || request.read_only || request.needs_outcome; }
 
 protected:
   void finish(std::string encoded, uint64_t hot_key = 0);
@@ -58,6 +62,7 @@ private:
   partition_id partition_of(const std::string& key) const;
   bool is_common_home_writable() const;
   bool leave_common_home();
+  bool is_retired() const { return bucket->stage == protocol::bucket_stage::retired; }
   bool read_here();
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }

@@ -4,6 +4,7 @@
 #include "base/prefetch.hpp"
 #include "protocol/modes/strong/primary_choice.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -45,14 +46,16 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   settings.disks = &context_.env().shared->disks;
   settings.options = &options_;
   settings.formats = &formats_;
-  settings.db = context_.ring().find_bucket(id.bucket)->db;
+  const auto& bucket = *context_.ring().find_bucket(id.bucket);
+  settings.db = bucket.db;
   settings.partition = id.partition;
-  settings.partitions = context_.ring().partitions();
+  settings.partitions = bucket.partition_count(context_.ring().partitions());
+  settings.copy_bytes_per_s = uint64_t{config.sync.mb_per_s_max} << 20;
   settings.replies_kept =
       (primary_timeout(config) + late_after(config) + protocol::strong::waiting_requests::wait_max()) * 5 / 4;
   settings.run_script = [this](const auto& args, auto& keys) { return requests_.run_script(args, keys); };
-  if (const auto& ring = context_.ring(); !ring.find_bucket(id.bucket)->in_one_partition)
-    settings.has_key = [id, partitions = ring.partitions()](const std::string& key) {
+  if (!bucket.in_one_partition)
+    settings.has_key = [id, partitions = settings.partitions](const std::string& key) {
       return protocol::partition_of(key, partitions) == id.partition;
     };
   settings.is_settled = [this](uint64_t client, uint64_t number, lease_instant known_since) {
@@ -96,7 +99,9 @@ void strong_rules::cancel_for(const protocol::ring& next) {
   auto is_named = context_.env().shared->leases.is_named(next, context_.env().self);
   requests_.cancel_if([&](vnode_id id) {
     auto roles = next.roles.find(id);
-    return !is_named || roles == next.roles.end() || !held_.find(id)->partition->keeps_primary(roles->second);
+    const auto& partition = *held_.find(id)->partition;
+    return !is_named || roles == next.roles.end() || !partition.keeps_primary(roles->second) ||
+           next.find_bucket(id.bucket)->stage != partition.stage();
   });
 }
 
@@ -140,7 +145,9 @@ void strong_rules::on_ring() {
       auto is_new = in_sync && ring.find(env.self)->named <= roles.term;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
       x.store.set_primary(roles.primary == env.self);
-      x.report_size(env);
+      const auto& bucket = *ring.find_bucket(id.bucket);
+      if (bucket.stage != protocol::bucket_stage::serving) // It has no budget, but keeps the uses of its keys.
+        x.partition->settings().budget = {0, 0, protocol::budget_of(bucket, ring.settings).policy};
       if (x.primary() != nullptr &&
           roles.primary != env.self) // Else it would hand over again whenever the role returns.
         held_.origins[id.bucket].forget();
@@ -154,8 +161,11 @@ void strong_rules::on_ring() {
                             is_new && roles.in_sync.size() == 1,
                             protocol::min_in_sync(ring, id),
                             drops_slow_disks(ring, id),
-                            ring.joint()},
+                            ring.joint(),
+                            bucket.stage,
+                            sharding_.order_for(id.bucket)},
                            now);
+      x.report_size(env);
       x.partition->on_time(now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.term == ring.epoch && !roles.deposed.empty() ? 1 : 0;
       held_.wake(x);
@@ -163,6 +173,7 @@ void strong_rules::on_ring() {
       drop(found);
     }
   }
+  sharding_.on_ring();
   env.shared.write().leases.with([&](protocol::strong::node_leases& x) { x.on_adopting(env.own_time()); });
 }
 
@@ -218,6 +229,7 @@ void strong_rules::note_chores(held_partition& x) {
 
 void strong_rules::go_on() {
   catch_ups_.go_on();
+  sharding_.go_on();
   constexpr size_t steps_max = 8;
   for (size_t steps = 0; steps < steps_max && !chores_.empty(); ++steps, chores_.pop_front()) {
     auto* x = held_.find(chores_.front());
@@ -234,9 +246,22 @@ void strong_rules::go_on() {
   requests_.go_on();
 }
 
+/// A message reaches another node if its sender's ring is old, or if its link to the primary is broken.
+void strong_rules::on_message_of_primary(const log_message& m) {
+  constexpr uint64_t hops_max = 2;
+  if (auto* x = held_.find(m.vnode); x != nullptr && x->primary() != nullptr) {
+    held_.wake(*x);
+    m.what == log_message::kind::transaction ? requests_.on_transaction(*x, m) : sharding_.on_message(*x, m);
+  } else if (m.round < hops_max) {
+    auto next = m;
+    ++next.round;
+    send_to_primary(context_, m.vnode, next);
+  }
+}
+
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {
-  if (m.what == log_message::kind::transaction)
-    return requests_.on_transaction(m);
+  if (is_between_primaries(m))
+    return on_message_of_primary(m);
   auto found = held_.by_id.find(m.vnode);
   if (found == held_.by_id.end() || !named_)
     return;
@@ -269,6 +294,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     return wanted;
   auto wall = wall_time_of(env);
   follow_settings();
+  sharding_.on_time();
   env.shared.write().budgets.on_tick(now.time_since_epoch());
   for (const auto& b : context_.ring().buckets)
     if (b.has_primaries())
@@ -314,6 +340,7 @@ void strong_rules::answer(const answer_fn& answer) {
   if (context_.is_between_slices())
     return;
   announcer_.on_flush(held_, answer);
+  sharding_.on_flush();
   for (auto* x : eviction_polls_.urgent_partitions(context_.env(), held_, is_poll))
     note_chores(*x);
   if (held_.busy.empty())

@@ -7,6 +7,7 @@
 #include "actors/modes/strong/eviction_polls.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
 #include "actors/modes/strong/round_reader.hpp"
+#include "actors/modes/strong/sharding_service.hpp"
 #include "actors/modes/strong/write_rounds.hpp"
 
 namespace crema {
@@ -46,15 +47,19 @@ public:
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) override;
   void on_link(node_id node, bool linked) override;
   protocol::roles_by_vnode on_time(bool leaves) override;
+  std::optional<protocol::sharding_step> take_sharding_step() override { return sharding_.take_step(); }
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
   void add_sizes(protocol::size_report& report) const override;
-  bool has_paused() const override { return catch_ups_.is_due() || !chores_.empty() || requests_.has_ready(); }
+  bool has_paused() const override {
+    return catch_ups_.is_due() || sharding_.has_work() || !chores_.empty() || requests_.has_ready();
+  }
   void go_on() override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:
   void follow_settings();
+  void on_message_of_primary(const protocol::strong::log_message& m);
   void note_chores(held_partition& x);
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
@@ -67,6 +72,7 @@ private:
   size_t with_waiters_ = 0; // Partitions that have blocked clients.
   held_partitions held_;
   catch_up_sender catch_ups_{context_, held_};
+  sharding_service sharding_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
   write_rounds rounds_{context_, held_};
   eviction_polls eviction_polls_;

@@ -24,33 +24,13 @@ void tell_pace(protocol::strong::round_pace& pace, const protocol::strong::trans
 
 } // namespace
 
-/// A message reaches another node if its sender's ring is old, or if its link to the primary is broken.
-held_partition* transaction_service::receive(const protocol::strong::log_message& m) {
-  constexpr uint64_t hops_max = 2;
-  auto* x = held_.find(m.vnode);
-  if (x != nullptr && x->primary() != nullptr) {
-    if (auto decoded = protocol::strong::transaction_in(m)) {
-      auto now = context_.env().own_time();
-      tell_pace(held_.pace, *decoded, now);
-      x->primary()->on_transaction(std::move(*decoded), now);
-    } else {
-      context_.env().log->error("a message for partition {} does not decode", m.vnode.partition);
-    }
-    held_.wake(*x);
-    return x;
-  }
-  if (m.round < hops_max) {
-    auto next = m;
-    ++next.round;
-    send_to(m.vnode, next);
-  }
-  return nullptr;
-}
-
-void transaction_service::send_to(vnode_id partition, const protocol::strong::log_message& m) {
-  const auto& all = context_.ring().roles;
-  if (auto roles = all.find(partition); roles != all.end())
-    context_.send(roles->second.primary, partition, m);
+void transaction_service::receive(held_partition& x, const protocol::strong::log_message& m) {
+  auto decoded = protocol::strong::transaction_in(m);
+  if (!decoded)
+    return context_.env().log->error("a message for partition {} does not decode", m.vnode.partition);
+  auto now = context_.env().own_time();
+  tell_pace(held_.pace, *decoded, now);
+  x.primary()->on_transaction(std::move(*decoded), now);
 }
 
 void transaction_service::send(held_partition& x) {
@@ -62,13 +42,13 @@ void transaction_service::send(held_partition& x) {
     if (m.data.size() > inline_bytes_max())
       large_.emplace_back(to, std::move(m));
     else
-      send_to(to, to_log_message(std::move(m)));
+      send_to_primary(context_, to, to_log_message(std::move(m)));
   }
 }
 
 void transaction_service::send_large_messages() {
   for (auto& [to, m] : std::exchange(large_, {}))
-    send_to(to, to_log_message(std::move(m)));
+    send_to_primary(context_, to, to_log_message(std::move(m)));
 }
 
 bool transaction_service::can_step(const held_partition& x, bool in_turn) const {

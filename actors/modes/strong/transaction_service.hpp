@@ -12,10 +12,9 @@ class transaction_service {
 public:
   transaction_service(shard_context context, held_partitions& held) : context_(context), held_(held) {}
 
-  /// Hands the message to its primary, or passes it on to that primary's node. @returns the partition if it is led
-  /// here.
-  held_partition* receive(const protocol::strong::log_message& m);
-  /// Sends what the primary has to say. @pre x.primary() is not null, here and below.
+  /// Hands the message to the primary. @pre x.primary() is not null, here and below.
+  void receive(held_partition& x, const protocol::strong::log_message& m);
+  /// Sends what the primary has to say.
   void send(held_partition& x);
   /// send() leaves large messages for a long_turn, which encodes them in slices.
   bool has_large_messages() const { return !large_.empty(); }
@@ -41,8 +40,6 @@ private:
     unsigned loads = 0;
     bool needs_turn = false;
   };
-
-  void send_to(vnode_id partition, const protocol::strong::log_message& m);
 
   shard_context context_;
   held_partitions& held_;

@@ -31,10 +31,11 @@ enum class wait_reason : uint8_t {
 
 struct answer {
   asker to;
-  std::string reply;    ///< Encoded; of a refusal the reason, in words.
-  bool refused = false; ///< The request cannot be answered now, and may be sent again.
-  bool has_run = false; ///< The request is refused although it has taken effect.
-  uint64_t hot_key = 0; ///< The hash of a contended key, or 0 (transactions/hot_keys.hpp).
+  std::string reply;      ///< Encoded; of a refusal the reason, in words.
+  bool refused = false;   ///< The request cannot be answered now, and may be sent again.
+  bool has_run = false;   ///< The request is refused although it has taken effect.
+  bool has_moved = false; ///< The request is refused for good, and belongs to the bucket's successor.
+  uint64_t hot_key = 0;   ///< The hash of a contended key, or 0 (transactions/hot_keys.hpp).
 };
 
 } // namespace crema::protocol::strong

@@ -33,6 +33,12 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
     checks_->interrupt();
   parts_.place = place;
   auto leads = roles().primary == self && roles().in_sync.count(self) > 0;
+  if (!leads || !place.sharding)
+    copy_source_.reset();
+  else if (copy_source_ && copy_source_->target() == place.sharding->target)
+    copy_source_->on_ring(*place.sharding, now);
+  else
+    copy_source_ = std::make_unique<copy_source>(parts_, *place.sharding, now);
   auto searches = leads && roles().unsure() && (place.alone || own.whole());
   told_extent_ = told_extent_ || searches;
   auto doubted = own.doubted() && !planted(bug::crashed_copy_leads);
@@ -57,6 +63,17 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
   leader.on_ring(roles(), place.owners, now);
   leader.set_disk_rule(parts_.disks());
   leader.update(now);
+  follow_sharding(now);
+}
+
+void partition::follow_sharding(lease_instant now) {
+  if (!primary_)
+    return;
+  if (copy_source_)
+    copy_source_->advance(primary_->facts_for_copy(), now);
+  parts_.is_held = copy_source_ && copy_source_->holds_requests();
+  primary_->leader().withhold_permits(copy_source_ ? copy_source_->withholds_permits()
+                                                   : stage() == bucket_stage::retired);
 }
 
 void partition::end_term() {
@@ -92,7 +109,7 @@ std::optional<stamped_reply> partition::round_read(const request& x, std::option
 }
 
 bool partition::seal_entry() {
-  auto sealed = primary_ && primary_->seal_entry();
+  auto sealed = primary_ && primary_->seal_entry(copy_source_.get());
   wants_disk_ = wants_disk_ || sealed;
   if (sealed)
     forget_uses_if_empty();
@@ -312,9 +329,9 @@ std::optional<partition_roles> partition::proposed_roles(bool leaves, std::optio
   auto& leader = primary_->leader();
   auto best = checks_->successor().value_or(
       chosen && (*chosen == parts_.self || leader.is_for(*chosen)) ? *chosen : place.preferred);
-  auto must_go = leaves || parts_.is_damaged; // A move for speed alone waits for running backups.
-  return leader.proposed_roles(must_go || !primary_->has_snapshots() ? best : parts_.self, must_go, now,
-                               place.drops_slow_disks ? place.min_in_sync : SIZE_MAX);
+  auto must_go = leaves || parts_.is_damaged; // A move for speed alone waits for backups and sharding.
+  return leader.proposed_roles(must_go || (!primary_->has_snapshots() && !copy_source_) ? best : parts_.self, must_go,
+                               now, place.drops_slow_disks ? place.min_in_sync : SIZE_MAX);
 }
 
 } // namespace crema::protocol::strong

@@ -34,6 +34,7 @@ public:
            !next.unsure();
   }
   const partition_roles& roles() const { return parts_.place.roles; }
+  bucket_stage stage() const { return parts_.place.stage; }
   const log_copy& copy() const { return parts_.copy; }
   /// Null unless this node leads. Valid until the next on_ring().
   primary* leading() const { return primary_.get(); }
@@ -46,6 +47,11 @@ public:
   /// The reply to a piece of a read round. A primary reads at its commit position, and a backup at that of its permit.
   std::optional<stamped_reply> round_read(const request& x, std::optional<position> permit, wall_time wall,
                                           lease_instant now, request_budget& budget);
+
+  /// Null unless this node leads the source of a sharding job. Valid until the next on_ring().
+  copy_source* sharding() const { return primary_ ? copy_source_.get() : nullptr; }
+  /// Lets that job go on, and makes the primary obey its fence. Call it after each event of the job.
+  void follow_sharding(lease_instant now);
 
   /// Puts the primary's open entry into the store. @returns false if there is none.
   bool seal_entry();
@@ -106,7 +112,8 @@ private:
   lease_instant others_read_{}; // Time until which backups may use read permits from before the restart.
   bool wants_disk_ = false, syncs_ = false, has_due_entries_ = false;
   owed_answer owed_, owed_at_disk_; // A backup's newest answer to its primary. It leaves when what it says is on disk.
-  std::unique_ptr<primary_checks> checks_; // Exists together with `primary_`.
+  std::unique_ptr<primary_checks> checks_;   // Exists together with `primary_`.
+  std::unique_ptr<copy_source> copy_source_; // Its fence has to outlive `primary_`, which can end within a term.
   backup_audit audit_;
   bool is_endorsed_ = false; // The primary of this term is damaged, and has found this replica sound.
 };

@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/log/log_leader.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/bucket.hpp"
 #include "protocol/ring/format_state.hpp"
 #include "protocol/ring/memory_budget.hpp"
 #include "protocol/ring/slot.hpp"
@@ -14,6 +15,14 @@
 #include <set>
 
 namespace crema::protocol::strong {
+
+/// The sharding job of a source, as of one epoch.
+struct sharding_order {
+  uint64_t epoch = 0;
+  bucket_id source = 0, target = 0;
+  uint32_t shards = 0;
+  bool paused = false;
+};
 
 /// What the ring says of a partition.
 struct partition_place {
@@ -26,6 +35,8 @@ struct partition_place {
   size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.
   bool drops_slow_disks = false; ///< See slow_owners.hpp.
   bool members_change = false;   ///< See full_owners.hpp.
+  bucket_stage stage = bucket_stage::serving;
+  std::optional<sharding_order> sharding{};
 };
 
 /// The time that expiries are measured by.
@@ -47,8 +58,9 @@ struct partition_settings {
   const by_format<format_state>* formats = nullptr; ///< May change at any time. Null: all are enabled.
   uint16_t db = 0;                                  ///< The number of the bucket.
   partition_id partition = 0;
-  uint32_t partitions = 1;   ///< Of a sharded bucket.
-  partition_budget budget{}; ///< May change between any two calls.
+  uint32_t partitions = 1;                        ///< Of a sharded bucket.
+  uint64_t copy_bytes_per_s = uint64_t{32} << 20; ///< The rate of a sharding job's scan.
+  partition_budget budget{};                      ///< May change between any two calls.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::microseconds replies_kept{std::chrono::seconds{20}};
   /// Runs EVAL and FCALL.
@@ -115,6 +127,8 @@ struct replica_parts {
     constexpr tunable<size_t> of_partition{200, 1, 2}, of_bucket{2000, 1, 2};
     return settings.is_whole_bucket() ? of_bucket() : of_partition();
   }
+  /// True if keys neither expire nor are evicted now, because of a sharding job.
+  bool keeps_keys_still() const { return is_held || place.stage != bucket_stage::serving; }
   bool records_uses() const {
     return settings.budget.bytes != 0 || settings.budget.policy != eviction_policy::noeviction;
   }
@@ -155,8 +169,10 @@ struct replica_parts {
   /// Counters for ids. They never start again, because a node can lead twice in one term.
   uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0, attempt_ids = 0, grant_ids = 0;
   uint64_t check_round = 0;
-  bool is_damaged = false;    ///< It has lost a vote as the primary, and takes a copy from the next one.
-  expiry_ms last_expired = 0; ///< In a sharded bucket, no request has carried out a later deadline.
+  uint64_t newest_copy_batch = 0; ///< See copy_target.hpp.
+  bool is_held = false;           ///< See copy_source::holds_requests().
+  bool is_damaged = false;        ///< It has lost a vote as the primary, and takes a copy from the next one.
+  expiry_ms last_expired = 0;     ///< In a sharded bucket, no request has carried out a later deadline.
 };
 
 } // namespace crema::protocol::strong

@@ -23,6 +23,7 @@ struct no_table final : operation_context {
   void reply(operation& /*from*/, client_reply /*r*/) override {}
   void reply_failure(operation& /*from*/, failure /*what*/) override {}
   void withdraw(operation&) override {}
+  void move_to_successor(operation& /*from*/) override {}
   void begin_write(const operation& /*from*/) override {}
   void hedge_later(const operation& /*from*/, protocol::monotonic /*since*/, bool /*soon*/) override {}
   void remind(const operation& /*from*/) override {}

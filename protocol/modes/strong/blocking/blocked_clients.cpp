@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/blocking/blocked_clients.hpp"
 
 #include "commands/pops.hpp"
+#include "commands/table.hpp"
 #include "protocol/planted.hpp"
 
 namespace crema::protocol::strong {
@@ -18,6 +19,15 @@ result<reply> decoded(const result<std::string>& encoded) {
 
 /// A partition without a primary, or a busy node, is worth waiting for. A bucket that was dropped is not.
 bool may_pass(const failure& x) { return x.why == errc::no_quorum || x.why == errc::timeout || x.why == errc::busy; }
+
+bool has_moved(const result<reply>& told) { return !told && told.error().why == errc::moved; }
+
+std::string_view first_key_of(const arguments& command) {
+  std::optional<std::string_view> first;
+  if (const auto* row = commands::data_commands().find_for(command))
+    row->for_each_key(command, [&](size_t i, unsigned /*use*/) { first = first.value_or(command[i]); });
+  return first.value_or("");
+}
 
 /// The deadline of a client of several partitions is rounded up by at most 2 % and 40 ms. Idle workers then time out
 /// and come back in batches, which share their messages. That matters most if they have registered late.
@@ -85,6 +95,21 @@ void blocked_clients::attempt(uint64_t client) {
   send({wait_kind::attempt, {x.order, id_, client}}, x.where, x.command);
 }
 
+/// The client's bucket has been sharded, and no attempt of it is open.
+void blocked_clients::move(uint64_t client, monotonic now) {
+  constexpr std::chrono::milliseconds look_again{10};
+  auto& x = clients_.at(client);
+  for (const auto& [place, generation] : std::exchange(x.generations, {}))
+    lines_.at(place).clients.erase(client);
+  if (x.last)
+    return end(client, *x.last, false);
+  auto next = out_.place_of(x.where, first_key_of(x.command));
+  if (std::exchange(x.where, next).bucket == next.bucket)
+    moves_.emplace(now + look_again, client);
+  else
+    attempt(client);
+}
+
 vnode_id blocked_clients::forget(uint64_t client) {
   auto x = std::move(clients_.extract(client).mapped());
   if (x.deadline)
@@ -130,7 +155,10 @@ void blocked_clients::on_reply(uint32_t request, const result<std::string>& enco
   if (!found)
     return;
   if (const auto& x = found.mapped(); !x.what) {
-    if (auto why = put_backs_.on_reply(x.where, decoded(encoded), now))
+    if (auto told = decoded(encoded); has_moved(told) && !planted(bug::put_back_not_moved))
+      put_backs_.move(
+          x.where, [&](const arguments& command) { return out_.place_of(x.where, command.at(1)); }, now);
+    else if (auto why = put_backs_.on_reply(x.where, told, now))
       out_.lost(x.where, *why);
     send_put_backs(now);
   } else if (x.what == wait_kind::poll) {
@@ -144,9 +172,13 @@ void blocked_clients::on_attempt(uint64_t client, result<reply> told, monotonic 
   auto& x = clients_.at(client);
   x.attempting = false;
   auto has_blocked = x.order != wait_ticket::newcomer;
+  if (has_moved(told))
+    return move(client, now);
   if (!told && has_blocked && has_done_nothing(told.error())) {
-    x.generations.at(x.where).clear(); // It tries again after the next poll that succeeds.
-    lines_.at(x.where).generation.clear();
+    x.generations[x.where].clear(); // It tries again after the next poll that succeeds.
+    lines_[x.where].generation.clear();
+    lines_[x.where].clients.insert(client);
+    poll(x.where);
     return x.last ? end(client, *x.last, true) : void();
   }
   if (!told || told->what != reply::kind::array)
@@ -218,6 +250,16 @@ void blocked_clients::on_poll(vnode_id where, const result<reply>& told, monoton
     retries_.emplace(now + poll_again, where);
     return;
   }
+  if (has_moved(told)) {
+    std::set<std::pair<uint64_t, uint64_t>> by_order;
+    for (auto client : own.clients)
+      if (const auto& x = clients_.at(client); !x.attempting)
+        by_order.emplace(x.order, client);
+    for (auto [order, client] : by_order)
+      move(client, now);
+    retries_.emplace(now + poll_again, where); // An open attempt may yet register its client here.
+    return;
+  }
   if (!told || told->items.empty()) {
     for (auto client : std::set<uint64_t>{own.clients})
       if (!clients_.at(client).attempting)
@@ -251,11 +293,16 @@ void blocked_clients::on_time(monotonic now) {
     lines_.at(where).polls = false;
     poll(where);
   }
+  while (!moves_.empty() && moves_.begin()->first <= now)
+    if (auto client = moves_.extract(moves_.begin()).mapped();
+        clients_.count(client) > 0 && !clients_.at(client).attempting && clients_.at(client).generations.empty())
+      move(client, now);
 }
 
 std::optional<blocked_clients::monotonic> blocked_clients::next_due() const {
   auto due = std::min({deadlines_.empty() ? monotonic::max() : deadlines_.begin()->first,
                        retries_.empty() ? monotonic::max() : retries_.begin()->first,
+                       moves_.empty() ? monotonic::max() : moves_.begin()->first,
                        put_backs_.next_due().value_or(monotonic::max())});
   return due != monotonic::max() ? std::optional{due} : std::nullopt;
 }

@@ -12,6 +12,8 @@
 //   * No attempt is begun for a client that has left. What an open attempt pops for such a client is pushed back.
 //   * A client that waits for keys of several partitions is polled for at each of them. All its attempts go to the
 //     same partition, and its end cancels the other registrations.
+//   * When a bucket has been sharded, its clients register in the successor with their tickets and deadlines, and its
+//     push-backs go there.
 //   * A node stops only when its pollers are settled.
 #pragma once
 
@@ -47,7 +49,8 @@ public:
     virtual ~outbox() = default;
     virtual void send(uint32_t request, outgoing what) = 0;
     virtual bool has_left(uint64_t client) = 0;
-    /// The partition of a key in the bucket of `home`. Without this knowledge, push-backs cross partitions.
+    /// The partition of a key in the bucket of `home`, or in its successor if that is known. Without this knowledge,
+    /// push-backs cross partitions.
     virtual vnode_id place_of(vnode_id home, std::string_view /*key*/) { return home; }
     /// False while a primary may ignore wait_order::more_clients.
     virtual bool can_cancel_many() { return true; }
@@ -111,6 +114,7 @@ private:
   void time_out(monotonic now);
   void send_put_backs(monotonic now);
   void attempt(uint64_t client);
+  void move(uint64_t client, monotonic now);
   void end(uint64_t client, result<reply> outcome, bool is_registered);
   /// Cancels the registrations at other partitions than the client's own, which it returns.
   vnode_id forget(uint64_t client);
@@ -129,6 +133,7 @@ private:
   std::map<uint32_t, open_request> requests_;
   std::set<std::pair<monotonic, uint64_t>> deadlines_;
   std::multimap<monotonic, vnode_id> retries_;   // The times at which failed polls are repeated.
+  std::multimap<monotonic, uint64_t> moves_;     // The same for clients whose new partition is not known yet.
   std::map<vnode_id, wait_order> cancellations_; // Collected within time_out().
   bool collects_cancellations_ = false;
   put_backs put_backs_;

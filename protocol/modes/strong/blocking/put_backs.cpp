@@ -49,6 +49,18 @@ std::optional<std::string> put_backs::on_reply(vnode_id where, const result<repl
   return std::nullopt;
 }
 
+void put_backs::move(vnode_id from, const std::function<vnode_id(const arguments&)>& place_of, monotonic now) {
+  constexpr std::chrono::milliseconds look_again{10};
+  auto all = std::move(queues_.extract(from).mapped().commands);
+  for (; !all.empty(); all.pop_back()) {
+    auto where = place_of(all.back());
+    auto& to = queues_[where];
+    to.commands.insert(to.commands.begin() + static_cast<ptrdiff_t>(to.in_flight), std::move(all.back()));
+    if (where == from) // The successor is not known yet.
+      to.not_before = now + look_again;
+  }
+}
+
 std::optional<put_backs::monotonic> put_backs::next_due() const {
   std::optional<monotonic> first;
   for (const auto& [where, x] : queues_)

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <map>
 
 namespace crema::protocol::strong {
@@ -26,6 +27,8 @@ public:
   std::vector<std::pair<vnode_id, std::string>> take_due(monotonic now);
   /// @returns the reason if elements could not be pushed back, and are given up.
   std::optional<std::string> on_reply(vnode_id where, const result<reply>& told, monotonic now);
+  /// Takes the place of on_reply() when the bucket has been sharded. The elements keep their order.
+  void move(vnode_id from, const std::function<vnode_id(const arguments&)>& place_of, monotonic now);
   std::optional<monotonic> next_due() const;
   bool empty() const { return queues_.empty(); }
 

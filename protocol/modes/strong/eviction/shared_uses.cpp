@@ -24,6 +24,11 @@ log_message uses_message(std::string events, std::string entries) {
   return m;
 }
 
+void append_use(std::string& entries, const key_usage& use) {
+  for (auto number : {uint64_t{use.tag}, static_cast<uint64_t>(use.count * count_fractions), use.time})
+    byte_writer{entries}.varint(number);
+}
+
 } // namespace
 
 void shared_uses::clear() {
@@ -109,11 +114,16 @@ std::string shared_uses::encode_rows(size_t first, size_t count) const {
   for (auto row = first; row < std::min(first + count, table_.rows()); ++row)
     table_.read_row(row, uses);
   std::string entries;
-  byte_writer out{entries};
   for (const auto& use : uses)
-    for (auto number : {uint64_t{use.tag}, static_cast<uint64_t>(use.count * count_fractions), use.time})
-      out.varint(number);
+    append_use(entries, use);
   return entries;
+}
+
+std::string shared_uses::encode_use(use_tag tag) const {
+  std::string entry;
+  if (auto use = table_.find(tag))
+    append_use(entry, *use);
+  return entry;
 }
 
 void shared_uses::merge_rows(std::string_view entries) {

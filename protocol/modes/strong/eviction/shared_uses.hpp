@@ -39,6 +39,8 @@ public:
 
   /// The entries of these rows of the table, for another owner or for the next start.
   std::string encode_rows(size_t first, size_t count) const;
+  /// The entry of one key in the same form. Empty if it has none.
+  std::string encode_use(use_tag tag) const;
   /// Keeps the higher count and the later time of each entry.
   void merge_rows(std::string_view entries);
 

@@ -95,7 +95,7 @@ bool log_leader::may_read_until(lease_instant then) const {
 bool log_leader::let_read(node_id node, lease_instant now) {
   auto until = now + lease_times::by_any_clock(permit_time());
   auto x = followers_.find(node);
-  if (x == followers_.end() || x->second.what != follower::stage::streaming || !ready() ||
+  if (x == followers_.end() || x->second.what != follower::stage::streaming || !ready() || withholds_permits_ ||
       roles_.in_sync.count(node) == 0 || owners_.count(node) == 0 || leases_.leaves(node) || !may_read_until(until))
     return false;
   auto& known = reading_[node]; // An earlier primary may have given a longer permit.

@@ -92,6 +92,7 @@ public:
   /// Tries to permit follower reads at `node` for permit_time(). Until the permit ends, neither this primary nor a
   /// successor commits without that node, even if the ring drops it. @returns true if the permit is granted.
   bool let_read(node_id node, lease_instant now);
+  void withhold_permits(bool on) { withholds_permits_ = on; }
   /// Short enough to end within a lease that is about to be renewed.
   std::chrono::milliseconds permit_time() const { return leases_.lease() * 2 / 5; }
 
@@ -186,7 +187,7 @@ private:
   boost::container::flat_map<node_id, lease_instant> reading_; // The end of each backup's read permit.
   lease_instant others_read_;
   commit_times commits_;
-  bool begun_ = false;
+  bool begun_ = false, withholds_permits_ = false;
   std::set<node_id> asked_for_; // Backups proposed as in sync, while the proposal is undecided.
   bool resigning_ = false;      // A successor is proposed, and the proposal is undecided.
 };

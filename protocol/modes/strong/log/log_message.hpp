@@ -107,6 +107,9 @@ struct log_message {
     uses = 11,    ///< From any owner to the others: see shared_uses.hpp.
     /// Between the primaries of two partitions: see transaction_message.hpp. Since first_with_transactions.
     transaction = 12,
+    /// Between the primaries of a sharding job: see sharding/copy_batch.hpp. Since first_with_sharding_jobs.
+    copy_batch = 13,
+    copy_answer = 14,
   };
   struct logged {
     position at;
@@ -134,6 +137,9 @@ struct log_message {
   /// numbers.
   uint64_t page = 0;
 };
+
+/// True for a message between the primaries of two partitions. Any node passes it on.
+inline bool is_between_primaries(const log_message& m) { return m.what >= log_message::kind::transaction; }
 
 /// Encodes a batch that holds only this message, addressed to `vnode`.
 std::string encode_as_batch(vnode_id vnode, const log_message& m);

@@ -41,6 +41,12 @@ bool log_retention::is_settled(uint64_t client, uint64_t number, lease_instant k
   return replies_.is_settled(client, number) || (by_its_node && by_its_node(client, number, known_since));
 }
 
+bool log_retention::has_awaited_reply() const {
+  return !std::all_of(replies_.awaited().begin(), replies_.awaited().end(), [this](const auto& x) {
+    return is_settled(x.first.client, x.first.number, x.second.since + replica_.settings.replies_kept / 2);
+  });
+}
+
 /// Replies that were written again stay where they are until a trim would free more than it costs to write them once
 /// more.
 void log_retention::renew_replies(lease_instant now) {

@@ -24,6 +24,8 @@ public:
   /// The encoded reply, which may have to be read from the log.
   std::string text_of(uint64_t client, const kept_replies::kept& x) const;
   void settle(uint64_t client, uint64_t below) { replies_.settle(client, below); }
+  /// True while a coordinator may still ask for the reply to a pop.
+  bool has_awaited_reply() const;
   /// @param serves as primary::serves().
   void on_time(bool serves, lease_instant now, const log_leader::send_fn& send);
 

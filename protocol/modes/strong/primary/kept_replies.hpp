@@ -42,6 +42,7 @@ public:
   /// The client has the outcomes of its awaited requests with lower numbers.
   void settle(uint64_t client, uint64_t below) { settled_[client] = std::max(settled_[client], below); }
   bool is_settled(uint64_t client, uint64_t number) const;
+  const std::map<request_id, kept>& awaited() const { return awaited_; }
   /// The log has the entries up to this one: their large replies take no memory from now on.
   void leave_to_log(position written);
   /// Entries after this one have replies that may be asked for again; nothing: none has.

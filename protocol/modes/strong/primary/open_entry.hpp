@@ -34,6 +34,7 @@ public:
   /// What the key holds after this entry, even if it has expired.
   std::optional<entry> read(const std::string& key) const;
   page_round& pages() { return pages_; }
+  const page_round& pages() const { return pages_; }
 
   running_counts& counts() { return counts_; }
   const running_counts& counts() const { return counts_; }

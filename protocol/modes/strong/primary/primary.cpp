@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/primary/primary.hpp"
 
+#include "base/error_words.hpp"
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/expiry/expiry_sweep.hpp"
 #include "protocol/modes/strong/primary/committed_reads.hpp"
@@ -21,7 +22,7 @@ primary::primary(replica_parts& replica, bool is_inherited, lease_instant others
 std::optional<wait_reason> primary::try_run(const client_command& x, wall_time wall, lease_instant now,
                                             request_budget& budget) {
   if (!may_begin(now)) {
-    replica_.tally.lease_waits += serves() && !keys_.open.is_flushing() ? 1 : 0;
+    replica_.tally.lease_waits += serves() && !keys_.open.is_flushing() && !replica_.is_held ? 1 : 0;
     return wait_reason::lease;
   }
   try {
@@ -39,6 +40,10 @@ std::optional<wait_reason> primary::run_unless_locked(const client_command& x, w
                                                       request_budget& budget) {
   if (answer_from_log(x))
     return std::nullopt;
+  if (is_retired()) {
+    at_once_.push_back({x.from, std::string{in_words(errc::moved)}, true, false, true});
+    return std::nullopt;
+  }
   std::optional<wait_reason> reason;
   if (auto order = decode_wait_order(x.what)) {
     reason = run_wait_order(*order, x, wall, now, budget);
@@ -191,7 +196,9 @@ void primary::release_writers(lease_instant now) {
 
 std::optional<reply> primary::read_committed(const request& x, wall_time wall, lease_instant now,
                                              request_budget& budget) {
-  return read_only(x) && may_begin(now) ? read_at(replica_, x, leader_.committed(), wall, budget) : std::nullopt;
+  auto may_read = planted(bug::reads_pass_fence) ? may_begin_unless_held(now) : may_begin(now);
+  return may_read && read_only(x) && !is_retired() ? read_at(replica_, x, leader_.committed(), wall, budget)
+                                                   : std::nullopt;
 }
 
 void primary::on_transaction(transaction_message m, lease_instant now) {
@@ -237,13 +244,34 @@ transaction_outbox primary::take_transactions(lease_instant now) {
   return std::exchange(for_others_, {});
 }
 
-bool primary::seal_entry() {
+copy_source::facts primary::facts_for_copy() const {
+  const auto& open = keys_.open;
+  return {serves() && !open.is_flushing(), open.pages().has_garbage(),
+          open.empty() && replica_.copy.last() <= leader_.committed(), open.counts().total()};
+}
+
+/// The flush waits a moment, because it would delay the answers to the requests that have met the switch.
+void primary::free_retired_keys(lease_instant now) {
+  constexpr tunable_time delay{std::chrono::seconds{2}, 1, 500};
+  retired_since_ = retired_since_.value_or(now);
+  if (now >= *retired_since_ + delay() && !keys_.open.is_flushing() &&
+      !(keys_.open.counts().total() == partition_counts{}))
+    keys_.flush();
+}
+
+bool primary::is_obsolete(lease_instant now) const {
+  return retired_since_ && now >= *retired_since_ + replica_.settings.replies_kept && !retention_.has_awaited_reply();
+}
+
+bool primary::seal_entry(copy_source* copy) {
   if (!keys_.open.empty())
     driver_.forget_resolved();
   auto sealed = keys_.open.take();
   if (!sealed)
     return false;
   assert(sealed->at.term == leader_.term());
+  if (copy != nullptr)
+    copy->on_entry(*sealed, keys_.open.pages());
   replica_.copy.append(*sealed);
   sealed_ = std::move(sealed);
   return true;
@@ -265,8 +293,10 @@ bool primary::has_chores() const {
     return false;
   if (keys_.open.is_flushing())
     return keys_.open.lacks_purge() && replica_.copy.last() <= leader_.committed();
-  return !keys_.open.counts().is_known() || (sweeps_after_ && *sweeps_after_ <= leader_.committed()) ||
-         evictor_.has_chores(leader_.committed());
+  if (!keys_.open.counts().is_known())
+    return true;
+  return !replica_.keeps_keys_still() &&
+         ((sweeps_after_ && *sweeps_after_ <= leader_.committed()) || evictor_.has_chores(leader_.committed()));
 }
 
 void primary::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
@@ -280,6 +310,8 @@ void primary::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
     if (open.counts().is_known())
       open.log_counts();
   }
+  if (replica_.keeps_keys_still())
+    return;
   evictor_.do_chores(wall, leader_.committed());
   if (!sweeps_after_ || *sweeps_after_ <= leader_.committed())
     sweeps_after_ =
@@ -300,6 +332,8 @@ void primary::serve_waiters(wall_time wall, lease_instant now, bool may_change_k
 void primary::on_time(lease_instant now, const log_leader::send_fn& send) {
   leader_.update(now);
   retention_.on_time(serves(), now, send);
+  if (is_retired() && serves())
+    free_retired_keys(now);
   keys_.views.on_time(now);
   participant_.on_time(now);
   home_.on_tick();

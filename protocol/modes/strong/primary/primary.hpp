@@ -10,6 +10,8 @@
 #include "protocol/modes/strong/eviction/evictor.hpp"
 #include "protocol/modes/strong/log/log_retention.hpp"
 #include "protocol/modes/strong/primary/execution.hpp"
+#include "protocol/modes/strong/sharding/copy_source.hpp"
+#include "protocol/modes/strong/sharding/copy_target.hpp"
 #include "protocol/modes/strong/transactions/home_attempts.hpp"
 #include "protocol/modes/strong/transactions/participant.hpp"
 
@@ -26,10 +28,12 @@ public:
   log_leader& leader() { return leader_; }
   const log_leader& leader() const { return leader_; }
   bool serves() const { return leader_.ready() && !is_inherited_; }
-  /// True if it serves, all in-sync owners are held by leases, and no flush is under way.
-  bool may_begin(lease_instant now) const { return serves() && leader_.may_read(now) && !keys_.open.is_flushing(); }
+  /// True if it serves, all in-sync owners are held by leases, no flush is under way, and no sharding job holds it.
+  bool may_begin(lease_instant now) const { return !replica_.is_held && may_begin_unless_held(now); }
   /// The reason why may_begin() is false, for the client.
   const char* why_requests_wait() const {
+    if (serves() && replica_.is_held)
+      return "its bucket is being sharded";
     if (serves() && keys_.open.is_flushing())
       return "it waits until all owners that are in sync have stored a flush";
     return serves() ? "it does not reach all owners that are in sync"
@@ -87,8 +91,14 @@ public:
   const home_attempts& home() const { return home_; }
   const commit_driver& driver() const { return driver_; }
 
-  /// Puts the open entry into the store. @returns false if it was empty.
-  bool seal_entry();
+  // Sharding jobs.
+  copy_source::facts facts_for_copy() const;
+  copy_target& copies() { return copies_; }
+  /// True once a retired bucket is not needed for its replies any more.
+  bool is_obsolete(lease_instant now) const;
+
+  /// Puts the open entry into the store. @param copy if not null, follows the entry. @returns false if it was empty.
+  bool seal_entry(copy_source* copy = nullptr);
   bool has_unsent_entry() const { return sealed_.has_value(); }
   void on_written(lease_instant now, const log_leader::send_fn& send);
 
@@ -133,6 +143,11 @@ public:
   }
 
 private:
+  bool may_begin_unless_held(lease_instant now) const {
+    return serves() && leader_.may_read(now) && !keys_.open.is_flushing();
+  }
+  bool is_retired() const { return replica_.place.stage == bucket_stage::retired; }
+  void free_retired_keys(lease_instant now);
   /// As try_run(), but throws lock_conflict.
   std::optional<wait_reason> run_unless_locked(const client_command& x, wall_time wall, lease_instant now,
                                                request_budget& budget);
@@ -164,6 +179,8 @@ private:
   participant participant_{keys_, leader_, evictor_, outbox_};
   commit_driver driver_{keys_, participant_, outbox_};
   home_attempts home_{keys_, driver_};
+  copy_target copies_{replica_, leader_, keys_.open};
+  std::optional<lease_instant> retired_since_;
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;
   std::vector<answer> at_once_; // These wait for no commit.

@@ -1,0 +1,51 @@
+// Finds the records that the target of a sharding job needs: by a scan of the source's keys, and from each log entry
+// that is sealed meanwhile. A page belongs to the partition of the key whose head names its tree.
+//
+// Invariant: for each key up to the scan's position, the target's copy of the key and of its pages differs from the
+// source's store only in records that are in a backlog or in a batch.
+#pragma once
+
+#include "protocol/modes/strong/replica_parts.hpp"
+#include "protocol/modes/strong/sharding/copy_backlog.hpp"
+
+#include <map>
+#include <vector>
+
+namespace crema::protocol::strong {
+
+class page_round;
+
+class copy_feed {
+public:
+  copy_feed(replica_parts& replica, uint32_t shards)
+      : replica_(replica), backlogs_(shards), known_trees_(replica.tree_ids) {}
+
+  /// @pre the entry is not in the store yet. @returns the weight that it has added to the backlogs.
+  size_t on_entry(const log_entry& entry, page_round& pages);
+
+  bool has_scanned_all() const { return has_scanned_all_; }
+  /// False at the end, and while the backlogs hold enough scanned keys.
+  bool may_scan() const;
+  /// Scans some keys. @param credit the bytes that may be read. It is reduced by those that are.
+  void scan(int64_t& credit, bool has_garbage);
+
+  copy_backlog& backlog(size_t shard) { return backlogs_[shard]; }
+  const copy_backlog& backlog(size_t shard) const { return backlogs_[shard]; }
+  size_t memory_bytes() const;
+
+private:
+  size_t shard_of(std::string_view key) const;
+  bool is_tracked(const std::string& key) const { return has_scanned_all_ || key <= scanned_to_; }
+  bool is_new(const std::string& tree) const;
+  size_t add_moved_tree(const key_state& head);
+
+  replica_parts& replica_;
+  std::vector<copy_backlog> backlogs_;
+  std::string scanned_to_;
+  bool has_scanned_all_ = false;
+  /// The partitions of trees. An entry frees garbage without rewriting its head, so trees stay here while there is any.
+  std::map<std::string, size_t> shards_of_trees_;
+  uint64_t known_trees_; // replica_parts::tree_ids as of the last entry.
+};
+
+} // namespace crema::protocol::strong
