@@ -58,7 +58,8 @@ std::vector<config::bucket_config> default_buckets(size_t nodes, size_t widest =
           strong_bucket("sharded", sharded_bucket, three, false),
           bucket("tallies", 12, conflict_rule::crdt, durability::fsync, three),
           bucket("baskets", 13, conflict_rule::crdt, durability::interval, three, true),
-          causal_bucket("boards", 14, conflict_rule::crdt, durability::interval, three)};
+          causal_bucket("boards", 14, conflict_rule::crdt, durability::interval, three),
+          strong_bucket("split", split_bucket, three, true)};
 }
 
 bool suits_all_versions(const config::bucket_config& b) { return protocol::is_oldest(b.mode) && !b.is_convergent(); }
@@ -89,6 +90,20 @@ bool mixes_versions(const run_options& o) {
          std::none_of(all.begin(), all.end(), [&o](const auto& b) { return !suits_all_versions(b) && is_named(o, b); });
 }
 
+namespace {
+
+/// Each start draws one of the versions that know all kinds of buckets.
+bool mixes_late_versions(const run_options& o) {
+  return o.seed % 9 == 5 && !o.sites && std::count(o.buckets.begin(), o.buckets.end(), "split") == 0;
+}
+
+/// For a run whose buckets are not named. A sharding job needs the newest version on all members.
+bool is_drawn(const run_options& o, const config::bucket_config& b) {
+  return (suits_all_versions(b) || !mixes_versions(o)) && (b.id != split_bucket || !mixes_late_versions(o));
+}
+
+} // namespace
+
 config::cluster_config cluster_of(const run_options& o) {
   config::cluster_config cluster;
   cluster.cluster = "simulated";
@@ -108,7 +123,7 @@ config::cluster_config cluster_of(const run_options& o) {
   }
   auto widest = has_topology(o) ? 3 + o.seed / 5 % 3 : 5; // So that there is room to leave.
   for (auto& b : default_buckets(o.nodes, widest))
-    if (o.buckets.empty() ? suits_all_versions(b) || !mixes_versions(o) : is_named(o, b))
+    if (o.buckets.empty() ? is_drawn(o, b) : is_named(o, b))
       cluster.buckets.push_back(std::move(b));
   random_stream dice{o.seed * 7};
   for (auto& b : cluster.buckets)
@@ -154,7 +169,7 @@ world::options world_options(const run_options& o) {
   w.mixed_versions = mixes_versions(o);
   if (o.sites)
     w.zone_delay = std::chrono::milliseconds{random_stream{o.seed * 11}.below(40)};
-  else if (o.seed % 9 == 5) // Each start draws one of the versions that know all kinds of buckets.
+  else if (mixes_late_versions(o))
     w.adjust = [](size_t, node_env& env) {
       random_stream dice{env.incarnation};
       env.speaks.newest = static_cast<uint16_t>(dice.between(first_with_transactions, message_version_newest));

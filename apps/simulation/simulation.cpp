@@ -75,7 +75,7 @@ public:
     check_stores_after_pages(world_, checks_);
     if (options_.sites)
       begin_with_sites(!lacks_a_node);
-    faults_.start();
+    faults_.start(options_.duration);
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
     if (options_.seed % 2 == 0)
       scrubs_.start();

@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/stored_pages.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -82,15 +83,16 @@ void check_logs(world& w, const fault_log& faults) {
 void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std::string& key,
                   const std::string& element) {
   vnode_id vnode{bucket, find_bucket(w.cluster(), bucket)->partition_of(key, w.cluster().partitions)};
+  auto now = place_in(w.newest_ring(), bucket, key); // It differs once the bucket has been sharded.
   auto wanted = SIZE_MAX;
   for (const auto& known : w.rings())
-    wanted = std::min(wanted, protocol::min_in_sync(*known.ring, vnode));
+    wanted = std::min(wanted, protocol::min_in_sync(*known.ring, place_in(*known.ring, bucket, key)));
   size_t copies = 0;
   for (size_t n = 0; n < w.nodes() && copies < wanted; ++n) {
     auto has_crashed = std::any_of(faults.losses.begin(), faults.losses.end(), [&](const auto& x) {
       return x.node == n && x.at + std::chrono::seconds{30} > w.now();
     });
-    auto stored = stored_string(*w.store(n), vnode, key);
+    auto stored = stored_string(*w.store(n), vnode, key) + (now != vnode ? stored_string(*w.store(n), now, key) : "");
     copies += has_crashed || stored.find(element + ",") != std::string::npos ? 1 : 0;
   }
   if (copies < wanted)
@@ -102,7 +104,7 @@ void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std
 
 void check_expiry_is_stored(world& w, bucket_id bucket, const std::string& key, expiry_ms deadline) {
   const auto& ring = w.newest_ring();
-  vnode_id vnode{bucket, find_bucket(w.cluster(), bucket)->partition_of(key, w.cluster().partitions)};
+  auto vnode = place_in(ring, bucket, key);
   auto still_awaits = [&](node_id id) {
     auto node = w.index_of(id);
     return node < w.nodes() && w.running(node) && stored_next_deadline(*w.store(node), vnode, key) == deadline;
@@ -129,7 +131,7 @@ std::optional<sim_time> may_forget_from(const world& w, const fault_log& faults,
       if (known + 1 != rings.end() && (known + 1)->since < loss->tail_from)
         continue;
       for (const auto& [vnode, roles] : known->ring->roles)
-        if (vnode.bucket == bucket && known->since < loss->at + doubted_for &&
+        if (vnode.bucket == place_in(*known->ring, bucket, {}).bucket && known->since < loss->at + doubted_for &&
             std::all_of(roles.in_sync.begin(), roles.in_sync.end(), has_crashed))
           return loss->at;
     }

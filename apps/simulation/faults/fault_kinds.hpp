@@ -113,6 +113,8 @@ public:
   /// A client had a write acknowledged by this node just now.
   virtual void acknowledged([[maybe_unused]] size_t node) {}
   virtual void found_expired() {}
+  /// After the faults, each second: ends what this one left half done. @returns what it still waits for.
+  virtual std::string settle() { return {}; }
 
 protected:
   fault_scene& s_;
@@ -135,5 +137,7 @@ std::unique_ptr<fault> make_topology_fault(fault_scene& scene);
 std::unique_ptr<fault> make_outage_fault(fault_scene& scene);
 std::unique_ptr<fault> make_space_fault(fault_scene& scene);
 std::unique_ptr<fault> make_holdup_fault(fault_scene& scene);
+/// The operator who shards the split bucket. @param kinds the faults that it may aim at the job.
+std::unique_ptr<fault> make_sharding_operator(fault_scene& scene, std::set<fault_kind> kinds, sim_time run_time);
 
 } // namespace crema::simulation

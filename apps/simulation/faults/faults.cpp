@@ -2,6 +2,7 @@
 
 #include "apps/simulation/faults/fault_kinds.hpp"
 #include "apps/simulation/sites/site_faults.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "protocol/link/cluster_time.hpp"
 
 #include <algorithm>
@@ -49,14 +50,18 @@ uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {
 }
 
 fault_planner::fault_planner(world& w, random_stream random, const std::set<fault_kind>& kinds, uint64_t events_max)
-    : w_(w), random_(random), scene_(std::make_unique<fault_scene>(w, random_.split())) {
+    : w_(w), random_(random), scene_(std::make_unique<fault_scene>(w, random_.split())), kinds_(kinds) {
   scene_->events_max = events_max;
   for (auto kind : kinds)
     faults_.push_back(make_fault(kind, *scene_));
 }
 fault_planner::~fault_planner() = default;
 
-void fault_planner::start() {
+void fault_planner::start(sim_time run_time) {
+  if (find_bucket(w_.cluster(), split_bucket) != nullptr) {
+    sharding_ = make_sharding_operator(*scene_, kinds_, run_time);
+    sharding_->begin();
+  }
   if (faults_.empty())
     return;
   for (auto& f : faults_)
@@ -130,7 +135,11 @@ void fault_planner::destroy(size_t node) {
   scene_->lose_disk(node);
   scene_->dead = node;
 }
-std::string fault_planner::settle() { return scene_->settle(); }
+std::string fault_planner::settle() {
+  auto of_members = scene_->settle();
+  auto of_sharding = sharding_ ? sharding_->settle() : "";
+  return of_members.empty() ? of_sharding : of_members;
+}
 const fault_log& fault_planner::log() const { return scene_->log; }
 
 // -- Kinds ----------------------------------------------------------------------------------------------------------

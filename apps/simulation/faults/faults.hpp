@@ -55,7 +55,8 @@ public:
   ~fault_planner();
   void add_site_faults(); ///< @pre start() was not called yet.
   void begin_without(size_t node);
-  void start();
+  /// @param run_time the time until end_all().
+  void start(sim_time run_time);
   /// A client had a write acknowledged by `node` just now: some faults strike soon after one.
   void acknowledged(size_t node);
   /// A client has just found that a key of a strong bucket has expired.
@@ -79,6 +80,8 @@ private:
   random_stream random_;
   std::unique_ptr<fault_scene> scene_;
   std::vector<std::unique_ptr<fault>> faults_;
+  std::set<fault_kind> kinds_;
+  std::unique_ptr<fault> sharding_; // Null without the split bucket. It has a pace of its own, also without faults.
 };
 
 /// "delay", "loss", ...

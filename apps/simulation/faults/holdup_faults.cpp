@@ -27,6 +27,8 @@ public:
     for (const auto& b : s_.w.cluster().buckets)
       if (!b.has_primaries())
         used.insert(used.end(), {k::put, k::apply, k::read, k::answer, k::sync_report, k::sync_page});
+      else if (b.id == split_bucket)
+        used.insert(used.end(), {k::run, k::answer, k::entries, k::copy, k::copy, k::agreement, k::agreement});
       else if (b.id != sharded_bucket)
         used.insert(used.end(), {k::run, k::answer, k::entries, k::taken});
     if (find_bucket(s_.w.cluster(), sharded_bucket) != nullptr && (used.empty() || s_.random.one_in(2)))
@@ -113,6 +115,9 @@ private:
 
   /// Between the plans too, steps of transactions are late enough for a few quick requests to pass.
   sim_time brief_delay_of(message_kind what) {
+    if (what == kind_ &&
+        (what == message_kind::copy || what == message_kind::agreement)) // A job may take only seconds.
+      return milliseconds{s_.w.newest_ring().sharding && s_.random.one_in(4) ? s_.random.below(800) : 0};
     auto is_late = is_transaction_step(kind_) && is_transaction_step(what) &&
                    s_.random.one_in(what == kind_ || what == message_kind::round_read ? 2 : 6);
     return milliseconds{is_late ? s_.random.below(100) : 0};

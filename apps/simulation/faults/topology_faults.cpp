@@ -267,7 +267,7 @@ std::optional<protocol::topology_change> fault_scene::random_bucket() {
   const auto& ring = w.newest_ring();
   std::vector<std::string> made, free{"late", "later", "latest"};
   for (const auto& b : ring.buckets) {
-    if (b.id >= protocol::ring::first_of_run_time)
+    if (b.id >= protocol::ring::first_of_run_time && !b.predecessor)
       made.push_back(b.name);
     free.erase(std::remove(free.begin(), free.end(), b.name), free.end());
   }
@@ -284,7 +284,9 @@ std::optional<protocol::create_bucket> fault_scene::random_creation(const std::s
   const auto& ring = w.newest_ring();
   auto stay = static_cast<size_t>(
       std::count_if(ring.members.begin(), ring.members.end(), [](const auto& m) { return m.stays(); }));
-  if (ring.next_bucket >= protocol::ring::first_of_run_time + made_max || stay < 2)
+  const auto& all = w.cluster().buckets;
+  auto is_made = [](const auto& b) { return b.id >= protocol::ring::first_of_run_time && !b.predecessor; };
+  if (std::count_if(all.begin(), all.end(), is_made) >= made_max || stay < 2)
     return std::nullopt;
   protocol::create_bucket change;
   change.name = name;

@@ -36,7 +36,8 @@ void collection_clients::start() {
   for (auto count = random_.between(1, 12); count > 0; --count)
     w_.after(std::chrono::microseconds{random_.below(span_us)},
              [this, &g] { random_.one_in(3) ? read(g) : change(g); });
-  w_.after(sim_time{random_.below(static_cast<uint64_t>(pause_max_.count()))}, [this] { start(); });
+  w_.after(pause_amid_sharding(w_, sim_time{random_.below(static_cast<uint64_t>(pause_max_.count()))}),
+           [this] { start(); });
 }
 
 /// New groups are begun every minute, so that no journal grows without end.

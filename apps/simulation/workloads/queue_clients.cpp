@@ -72,7 +72,8 @@ void queue_clients::burst() {
       auto node = any_running_node(w_, random_);
       push(g, g.tag + queue, random_.between(1, 2), node);
     });
-  w_.after(sim_time{random_.below(static_cast<uint64_t>(pause_max_.count()))}, [this] { burst(); });
+  w_.after(pause_amid_sharding(w_, sim_time{random_.below(static_cast<uint64_t>(pause_max_.count()))}),
+           [this] { burst(); });
 }
 
 void queue_clients::push(group& g, const std::string& key, uint64_t count, size_t node) {
@@ -139,7 +140,7 @@ uint64_t queue_clients::block(consumer x, size_t node) {
   x.began = w_.now();
   auto client = consumers_.size() + 1;
   auto bucket = x.queues->bucket;
-  x.where = {bucket, find_bucket(w_.cluster(), bucket)->partition_of(x.keys[0], w_.cluster().partitions)};
+  x.where = place_in(w_.ring_of(node), bucket, x.keys[0]);
   blocked_.insert(client);
   const auto& added = consumers_.emplace(client, std::move(x)).first->second;
   added.blocks() ? poller->run(client, added.where, added.command) : poller->pop(client, added.where, added.command);

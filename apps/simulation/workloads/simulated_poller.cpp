@@ -51,7 +51,8 @@ void simulated_poller::pop(uint64_t client, vnode_id where, commands::arguments 
   begin_pop(client);
   ++plain_pops_;
   auto encoded = protocol::strong::encode(protocol::strong::request{{command}, false, {}});
-  submit({where, std::move(encoded), false, true},
+  auto key = command.at(1);
+  submit({where, std::move(encoded), false, true}, key,
          [this, client, where, command = std::move(command)](const auto& told) {
            --plain_pops_;
            auto popped = reply_in(told);
@@ -93,7 +94,7 @@ void simulated_poller::send(uint32_t request, protocol::strong::blocked_clients:
   auto client = order && order->what == protocol::strong::wait_order::kind::attempt ? order->ticket.client : 0;
   if (client != 0)
     begin_pop(client);
-  submit(std::move(what), [this, request, client, sent = std::move(sent)](const client_reply& told) {
+  submit(std::move(what), {}, [this, request, client, sent = std::move(sent)](const client_reply& told) {
     auto answer = reply_in(told);
     if (client != 0)
       on_popped(client, answer ? &*answer : nullptr);
@@ -103,12 +104,13 @@ void simulated_poller::send(uint32_t request, protocol::strong::blocked_clients:
   });
 }
 
-void simulated_poller::submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done) {
+void simulated_poller::submit(protocol::strong::blocked_clients::outgoing what, const std::string& key,
+                              const world::reply_fn& done) {
   client_request r;
   r.what = client_request::kind::run;
   r.bucket = what.to.bucket;
-  r.partition = what.to.partition;
-  r.key = "-";
+  r.partition = key.empty() ? std::optional{what.to.partition} : std::nullopt;
+  r.key = key.empty() ? "-" : key;
   r.value = std::move(what.encoded);
   r.is_poll = what.is_poll;
   r.needs_outcome = what.needs_outcome;

@@ -2,6 +2,7 @@
 // gateway/resp/blocking_adapter.cpp does with sockets, and it ends with its process.
 #pragma once
 
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/world/world.hpp"
 #include "protocol/modes/strong/blocking/blocked_clients.hpp"
 
@@ -41,10 +42,11 @@ public:
 
 private:
   void send(uint32_t request, protocol::strong::blocked_clients::outgoing what) override;
-  void submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done);
+  /// @param key if not empty, it chooses the partition.
+  void submit(protocol::strong::blocked_clients::outgoing what, const std::string& key, const world::reply_fn& done);
   bool has_left(uint64_t client) override { return out_.has_left(client); }
   vnode_id place_of(vnode_id home, std::string_view key) override {
-    return {home.bucket, find_bucket(w_.cluster(), home.bucket)->partition_of(key, w_.cluster().partitions)};
+    return place_in(w_.ring_of(node_), home.bucket, key);
   }
   void blocked(uint64_t /*client*/) override {}
   void end(uint64_t client, result<commands::reply> outcome) override;

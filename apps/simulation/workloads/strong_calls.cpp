@@ -46,6 +46,20 @@ std::vector<bucket_id> strong_buckets(const world& w) {
   return ids;
 }
 
+vnode_id place_in(const protocol::ring& ring, bucket_id bucket, std::string_view key) {
+  const auto* next = ring.successor_of(bucket);
+  const auto& serving = next != nullptr ? *next : *ring.find_bucket(bucket);
+  return {serving.id, serving.partition_of(key, ring.partitions())};
+}
+
+sim_time pause_amid_sharding(const world& w, sim_time usual) {
+  const auto& ring = w.newest_ring();
+  if (strong_buckets(w) != std::vector{split_bucket} || ring.successor_of(split_bucket) != nullptr)
+    return usual;
+  return ring.sharding && !ring.sharding->paused ? std::min<sim_time>(usual / 8, std::chrono::milliseconds{300})
+                                                 : std::min<sim_time>(usual, std::chrono::seconds{2});
+}
+
 size_t any_running_node(const world& w, random_stream& random) {
   auto running = w.nodes_where([&w](size_t n) { return w.running(n); });
   return running.empty() ? 0 : running[random.below(running.size())];

@@ -186,7 +186,7 @@ struct strong_clients::impl {
       c.burst_left = c.random.between(1, 20);
       think = c.random.between(200'000, 30'000'000);
     }
-    w.after(std::chrono::microseconds{think}, [this, &c] {
+    w.after(pause_amid_sharding(w, std::chrono::microseconds{think}), [this, &c] {
       if (stopped)
         return;
       if (c.random.one_in(30))

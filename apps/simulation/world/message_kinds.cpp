@@ -1,5 +1,6 @@
 #include "apps/simulation/world/message_kinds.hpp"
 
+#include "messages/peer.hpp"
 #include "messages/register.hpp"
 #include "protocol/modes/strong/transactions/transaction_message.hpp"
 
@@ -23,6 +24,8 @@ message_kind kind_of_message(const protocol::strong::log_message& m) {
   using step = protocol::strong::log_message::kind;
   if (auto inner = transaction_in(m))
     return kind_of_message(*inner);
+  if (m.what == step::copy_batch || m.what == step::copy_answer)
+    return message_kind::copy;
   if (m.what == step::entries || m.what == step::states)
     return message_kind::entries;
   return m.what == step::taken ? message_kind::taken : message_kind::other;
@@ -50,6 +53,8 @@ message_kind kind_of_message(const caf::message& m) {
     return kind_of_message(m.get_as<replica_batch>(0).ops.front());
   if (m.match_elements<answer_batch>())
     return message_kind::answer;
+  if (m.match_elements<ring_message>())
+    return message_kind::agreement;
   if (m.match_elements<page_message>() || m.match_elements<fill_page>())
     return message_kind::sync_page;
   return m.match_elements<sync_state>() ? message_kind::sync_report : message_kind::other;

@@ -20,6 +20,9 @@ enum class message_kind : uint8_t {
   run,
   entries,
   taken,
+  // Sharding jobs.
+  copy,
+  agreement,
   // Requests across partitions.
   lock,
   granted,

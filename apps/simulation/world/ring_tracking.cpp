@@ -15,12 +15,13 @@ void world::impl::note_ring(protocol::ring ring) {
     for (size_t n = 0; n < nodes.size(); ++n)
       if (name(n) == m.name)
         indexes.emplace(m.id, n);
-  for (const auto& b : ring.buckets)
-    if (find_bucket(cluster, b.id) == nullptr) {
-      cluster.buckets.push_back(b);
-      if (b.id >= protocol::ring::first_of_run_time)
-        cluster.buckets.back().name += fmt::format("#{}", b.id);
-    }
+  for (const auto* all : {&ring.buckets, &ring.hidden})
+    for (const auto& b : *all)
+      if (find_bucket(cluster, b.id) == nullptr) {
+        cluster.buckets.push_back(b);
+        if (b.id >= protocol::ring::first_of_run_time)
+          cluster.buckets.back().name += fmt::format("#{}", b.id);
+      }
   if (!rings.empty() && ring.epoch <= rings.back().ring->epoch)
     return;
   note_roles(ring);
@@ -103,6 +104,9 @@ bool world::is_named(size_t node) const {
   return copy == 0 || newest_ring().epoch == 1 || newest_ring().find(impl_->name(node))->directory == copy;
 }
 bool world::has_left(size_t node) const { return impl_->has_left(node); }
+const protocol::ring& world::ring_of(size_t node) const {
+  return impl_->nodes[node].ring ? *impl_->nodes[node].ring : *rings().front().ring;
+}
 uint64_t world::epoch(size_t node) const { return impl_->nodes[node].ring ? impl_->nodes[node].ring->epoch : 0; }
 void world::on_ring(std::function<void(size_t node)> what) { impl_->ring_written = std::move(what); }
 bool world::knew_bucket(size_t node, bucket_id bucket, bool there, sim_time from, sim_time to) const {

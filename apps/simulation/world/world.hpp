@@ -250,6 +250,8 @@ public:
   }
   /// False if the disk of this member was moved, and the newest ring still names the one before. Epoch 1 names none.
   bool is_named(size_t node) const;
+  /// The ring that the node has on its disk, or the first one.
+  const protocol::ring& ring_of(size_t node) const;
   /// The epoch that it has on its disk.
   uint64_t epoch(size_t node) const;
   /// Calls `what` whenever a node has written a newer ring to its disk, which its actors are yet to learn.
