@@ -1,5 +1,6 @@
 // crema ctl bucket: buckets come, change and go while the cluster runs.
 #include "apps/commands.hpp"
+#include "apps/ctl/shard_command.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
@@ -59,27 +60,6 @@ std::string format_buckets(const nlohmann::json& topology) {
   return text;
 }
 
-/// Until all members that can be reached know the epoch: whoever asks one of them then finds the bucket as it is to be.
-/// @returns those that do not know it.
-std::vector<std::string> wait_until_known(const ctl_options& options, uint64_t epoch) {
-  constexpr std::chrono::milliseconds between{50};
-  constexpr std::chrono::seconds patience{5};
-  auto end = std::chrono::steady_clock::now() + patience;
-  for (std::string why;;) {
-    std::vector<std::string> unaware;
-    if (auto told = ask_at(options.where, {"KV.TOPOLOGY", "SHOW"}, why)) {
-      for (const auto& m : list_in(told->tree, "members"))
-        if (number_in(m, "epoch") < epoch && text_in(m, "state") != "vacated")
-          unaware.push_back(text_in(m, "name"));
-      if (unaware.empty() && number_in(told->tree, "epoch") >= epoch)
-        return {};
-    }
-    if (std::chrono::steady_clock::now() > end)
-      return unaware;
-    std::this_thread::sleep_for(between);
-  }
-}
-
 bool confirmed(const ctl_options& options, const std::string& name) {
   if (options.yes || options.json)
     return options.yes;
@@ -121,6 +101,10 @@ int change(const ctl_options& options) {
 }
 
 int bucket(const ctl_options& options) {
+  if (options.order == "shard")
+    return shard_bucket(options);
+  if (options.wait)
+    return misused("--wait applies only to shard (`crema ctl jobs --watch` follows any job)");
   if (options.order != "list")
     return change(options);
   auto told = topology_order_at(options, {"SHOW"});
@@ -131,6 +115,25 @@ int bucket(const ctl_options& options) {
 }
 
 } // namespace
+
+std::vector<std::string> wait_until_known(const std::vector<address>& nodes, uint64_t epoch) {
+  constexpr std::chrono::milliseconds between{50};
+  constexpr std::chrono::seconds patience{5};
+  auto end = std::chrono::steady_clock::now() + patience;
+  for (std::string why;;) {
+    std::vector<std::string> unaware;
+    if (auto told = ask_at(nodes, {"KV.TOPOLOGY", "SHOW"}, why)) {
+      for (const auto& m : list_in(told->tree, "members"))
+        if (number_in(m, "epoch") < epoch && text_in(m, "state") != "vacated")
+          unaware.push_back(text_in(m, "name"));
+      if (unaware.empty() && number_in(told->tree, "epoch") >= epoch)
+        return {};
+    }
+    if (std::chrono::steady_clock::now() > end)
+      return unaware;
+    std::this_thread::sleep_for(between);
+  }
+}
 
 std::optional<agreed_change> change_at_once(const ctl_options& options, const std::string& changes) {
   auto planned = topology_order_at(options, {"PLAN", changes});
@@ -144,16 +147,17 @@ std::optional<agreed_change> change_at_once(const ctl_options& options, const st
   if (!agreed || !planned)
     return std::nullopt;
   auto epoch = number_in(agreed->tree, "epoch");
-  return agreed_change{std::move(planned->tree), epoch, wait_until_known(options, epoch)};
+  return agreed_change{std::move(planned->tree), epoch, wait_until_known(options.where, epoch)};
 }
 
 void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
-  auto* command = add("bucket", "Create, set, drop or list buckets, while the cluster runs", bucket);
-  command->add_option("ORDER", options->order, "create, set, drop or list")
+  auto* command = add("bucket", "Create, set, shard, drop or list buckets, while the cluster runs", bucket);
+  command->add_option("ORDER", options->order, "create, set, shard, drop or list")
       ->required()
-      ->check(CLI::IsMember({"create", "set", "drop", "list"}));
+      ->check(CLI::IsMember({"create", "set", "shard", "drop", "list"}));
   command->add_option("NAME", options->changes, "Name or db of the bucket, then its settings: FIELD=VALUE ...");
-  command->add_flag("--yes", options->yes, "Drop without asking for confirmation");
+  command->add_flag("--yes", options->yes, "Drop or shard without asking for confirmation");
+  command->add_flag("--wait", options->wait, "With shard: show the progress until the job has ended");
   command->footer(
       "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "
       "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions,\n"
@@ -163,12 +167,16 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"
       "n=group keeps a copy on every node of a partition's replica group, in a causal or strong bucket.\n"
       "n_per_zone=K in place of n keeps K copies in each zone, and allows r=local and w=local.\n"
+      "shard spreads a strong bucket in one partition over all nodes, while it serves. It cannot be undone. With "
+      "--wait,\n"
+      "the exit code is 0 when the bucket is sharded, and 1 if the job was cancelled or has failed.\n"
       "Examples:\n"
       "  crema ctl bucket create carts conflict=siblings\n"
       "  crema ctl bucket create feed mode=causal\n"
       "  crema ctl bucket create shop mode=strong transactions=bucket\n"
       "  crema ctl bucket create cache mode=strong maxmemory=10gb maxmemory_policy=allkeys-lru\n"
       "  crema ctl bucket set carts n=5 w=4 r=2\n"
+      "  crema ctl bucket shard 0 --yes --wait\n"
       "  crema ctl bucket drop carts");
 }
 

@@ -33,7 +33,7 @@ struct ctl_options {
   std::string user = "default";     // password
   std::optional<uint64_t> job;      // cancel, pause, resume
   std::string plan;                 // commit
-  std::string file;                 // apply; so are the three below.
+  std::string file;                 // apply; so are the three below. `wait` also: bucket shard.
   bool drop = false, wait = false, detailed_exit_code = false;
   bool watch = false;      // jobs
   bool partitions = false; // ring

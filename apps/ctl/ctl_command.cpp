@@ -39,7 +39,8 @@ int status(const ctl_options& options) {
                       : ask_at({found->from}, {"KV.TOPOLOGY", "SHOW"}, no_topology);
   if (options.json) {
     if (topology)
-      found->tree["waiting"] = list_in(topology->tree, "waiting");
+      found->tree.update(
+          {{"waiting", list_in(topology->tree, "waiting")}, {"sharding", field_in(topology->tree, "sharding")}});
     std::cout << dump(found->tree);
     return exit_ok;
   }

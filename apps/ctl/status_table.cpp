@@ -126,8 +126,8 @@ std::string format_status(const json& status) {
     if (name != "hints")
       (value.is_structured() ? nested : plain).push_back(name);
   std::vector<row> rows;
-  for (const auto& name : ordered_names(
-           plain, {"cause", "blocked", "node", "unfit", "cluster", "epoch", "change", "progress", "partitions"})) {
+  for (const auto& name : ordered_names(plain, {"cause", "blocked", "node", "unfit", "cluster", "epoch", "change",
+                                                "progress", "sharding", "partitions"})) {
     const auto& value = status[name];
     if (name == "uptime_ms" && value.is_number_unsigned())
       rows.push_back({"uptime", format_duration(value.get<uint64_t>())});

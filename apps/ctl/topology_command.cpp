@@ -1,16 +1,19 @@
 #include "apps/ctl/topology_command.hpp"
 
 #include "apps/commands.hpp"
+#include "apps/ctl/progress_line.hpp"
+#include "apps/ctl/shard_command.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "config/topology_changes.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iostream>
-#include <sys/ioctl.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -64,6 +67,13 @@ std::optional<answer> commit_at(const ctl_options& options, std::string plan, co
   }
 }
 
+bool is_confirmed(const std::string& question) {
+  std::cout << question << " [y/N] " << std::flush;
+  std::string line;
+  std::getline(std::cin, line);
+  return line == "y" || line == "Y" || line == "yes";
+}
+
 std::optional<std::string> changes_in_words(const std::vector<std::string>& words) {
   auto changes = config::topology_changes_from_words(words);
   if (auto* no = std::get_if<protocol::refused>(&changes)) {
@@ -90,7 +100,7 @@ int show(const ctl_options& options, const std::optional<answer>& told, std::str
 }
 
 /// Prints the epoch that an order has led to, and what it means. @returns the exit code.
-int show_epoch(const ctl_options& options, const std::optional<answer>& told, const char* meaning) {
+int show_epoch(const ctl_options& options, const std::optional<answer>& told, const std::string& meaning) {
   if (!told)
     return exit_failure;
   std::cout << (options.json ? told->text : fmt::format("epoch {}: {}", number_in(told->tree, "epoch"), meaning))
@@ -101,13 +111,6 @@ int show_epoch(const ctl_options& options, const std::optional<answer>& told, co
 int plan(const ctl_options& options) {
   auto changes = changes_in_words(options.changes);
   return changes ? show_plan(options, *changes) : exit_usage;
-}
-
-bool confirmed() {
-  std::cout << "do it? [y/N] " << std::flush;
-  std::string line;
-  std::getline(std::cin, line);
-  return line == "y" || line == "Y" || line == "yes";
 }
 
 /// As JSON. @returns nothing, and says why, if the words are wrong.
@@ -138,7 +141,7 @@ int force_epoch(const ctl_options& options) {
     std::cout << shown->text + "\n";
   if (!options.yes && (options.json || isatty(STDIN_FILENO) == 0))
     return options.json ? exit_ok : failed("nothing is done: pass --yes, or confirm on a terminal");
-  if (!options.yes && !confirmed())
+  if (!options.yes && !is_confirmed("do it?"))
     return failed("nothing is done");
   auto epoch = std::to_string(number_in(shown->tree, "next_epoch"));
   return show_epoch(options, topology_order_at(options, {"FORCE", *changes, epoch}),
@@ -149,44 +152,60 @@ int commit(const ctl_options& options) {
   return show_epoch(options, commit_at(options, options.plan), "agreed; `crema ctl jobs --watch` shows how far it is");
 }
 
-/// @param word CANCEL, PAUSE, RESUME: of the change that is under way, if it is the one that is meant.
-int change_job(const ctl_options& options, const char* word, const char* meaning) {
-  if (options.job) {
-    auto now = topology_order_at(options, {"SHOW"});
-    if (!now)
-      return exit_failure;
-    const auto& job = field_in(now->tree, "job");
-    auto id = job.is_object() ? std::optional{number_in(job, "id")} : std::nullopt;
-    if (id != options.job)
-      return failed(id ? fmt::format("job {} is not under way (allowed: {})", *options.job, *id)
-                       : fmt::format("job {} is not under way (no job is running)", *options.job));
-  }
-  return show_epoch(options, topology_order_at(options, {word}), meaning);
+/// An order acts on all jobs, so one that names a job is refused while another runs too. @returns the objection.
+std::string objection_to_job(uint64_t wanted, const nlohmann::json& topology) {
+  std::vector<std::string> running;
+  for (const auto* job : {&member_change_in(topology), &field_in(topology, "sharding")})
+    if (job->is_object())
+      running.push_back(text_in(*job, "id"));
+  if (std::find(running.begin(), running.end(), std::to_string(wanted)) == running.end())
+    return fmt::format("job {} is not under way ({})", wanted,
+                       running.empty() ? "no job is running" : "allowed: " + joined(running));
+  if (running.size() > 1)
+    return fmt::format("jobs {} are under way, and the order would act on both (allowed: the same without JOB)",
+                       joined(running, " and "));
+  return {};
+}
+
+/// @param word CANCEL, PAUSE or RESUME. @param meaning describes the outcome, given the topology before the order.
+int change_job(const ctl_options& options, const char* word, std::string (*meaning)(const nlohmann::json&)) {
+  auto now = topology_order_at(options, {"SHOW"});
+  if (!now)
+    return exit_failure;
+  if (auto why = options.job ? objection_to_job(*options.job, now->tree) : ""; !why.empty())
+    return failed(harmless(why));
+  return show_epoch(options, topology_order_at(options, {word}), meaning(now->tree));
 }
 
 int cancel(const ctl_options& options) {
-  return change_job(options, "CANCEL", "cancelled, the previous owners are restored");
+  return change_job(options, "CANCEL", [](const nlohmann::json& before) {
+    const auto& sharding = field_in(before, "sharding");
+    std::string text = "cancelled";
+    if (!sharding.is_object() || member_change_in(before).is_object())
+      text += ", the previous owners are restored";
+    if (sharding.is_object())
+      text += ", bucket " + harmless(text_in(sharding, "bucket")) + " stays in one partition";
+    return text;
+  });
 }
 
-int pause(const ctl_options& options) { return change_job(options, "PAUSE", "paused until `crema ctl resume`"); }
+int pause(const ctl_options& options) {
+  return change_job(options, "PAUSE", [](const auto&) -> std::string { return "paused until `crema ctl resume`"; });
+}
 
-int resume(const ctl_options& options) { return change_job(options, "RESUME", "goes on"); }
+int resume(const ctl_options& options) {
+  return change_job(options, "RESUME", [](const auto&) -> std::string { return "goes on"; });
+}
 
 int ring(const ctl_options& options) {
   return show(options, topology_order_at(options, {"SHOW"}), options.partitions ? format_partitions : format_ring);
 }
 
-/// Of the terminal; a longer line could not be overwritten.
-size_t line_width() {
-  winsize size{};
-  auto known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 1;
-  return known ? size.ws_col - size_t{1} : 79;
-}
-
 nlohmann::json job_json(const nlohmann::json& topology) {
   return {{"epoch", number_in(topology, "epoch")},
           {"phase", text_in(topology, "phase")},
-          {"job", field_in(topology, "job")}};
+          {"job", field_in(topology, "job")},
+          {"sharding", field_in(topology, "sharding")}};
 }
 
 /// Of the node that was asked, in its own words; empty: it is no member any more.
@@ -219,8 +238,7 @@ public:
         cancelled = !settling_ && now_["owners"] == owners_ && now_["owners"] != next_;
       }
     }
-    if (on_terminal_ && told_ > 0)
-      std::cout << "\n";
+    line_.end();
     if (options_.json)
       std::cout << dump(job_json(now_));
     else
@@ -256,39 +274,32 @@ private:
     }
   }
 
-  /// On a terminal one line that changes; elsewhere a line now and then.
   void tell(bool ended) {
-    constexpr std::chrono::seconds between_lines{2};
-    auto line = options_.json ? json_text(job_json(now_)) : format_progress(now_);
-    if (ended && !options_.json)
-      line += "; waiting: for a majority of the members to know it";
-    auto now = std::chrono::steady_clock::now();
-    if (line == last_ || (!on_terminal_ && told_ > 0 && now - told_at_ < between_lines))
-      return;
-    std::cout << (on_terminal_ ? "\r\x1b[K" + line.substr(0, line_width()) : line + "\n") << std::flush;
-    last_ = line;
-    told_at_ = now;
-    ++told_;
+    if (options_.json)
+      line_.show(json_text(job_json(now_)));
+    else
+      line_.show(format_progress(now_) + (ended ? "; waiting: for a majority of the members to know it" : ""));
   }
 
   const ctl_options& options_;
   nlohmann::json now_, owners_, next_; ///< The last two: of the answer before.
   uint64_t id_ = 0;
   bool settling_ = false; ///< It was: then it is not cancelled any more.
-  bool on_terminal_ = !options_.json && isatty(STDOUT_FILENO) != 0;
-  std::string last_;
-  std::chrono::steady_clock::time_point told_at_;
-  size_t told_ = 0;
+  progress_line line_{!options_.json};
 };
 
 int jobs(const ctl_options& options) {
   auto now = topology_order_at(options, {"SHOW"});
   if (!now)
     return exit_failure;
-  if (options.watch && field_in(now->tree, "job").is_object())
-    return job_watch{options, std::move(now->tree)}.run();
-  std::cout << (options.json ? dump(job_json(now->tree)) : format_job(now->tree));
-  return exit_ok;
+  auto shards = options.watch && field_in(now->tree, "sharding").is_object();
+  if (options.watch && member_change_in(now->tree).is_object()) {
+    auto code = job_watch{options, now->tree}.run();
+    return shards && code == exit_ok ? watch_sharding(options, *now) : code;
+  }
+  if (!options.json || !shards)
+    std::cout << (options.json ? dump(job_json(now->tree)) : format_job(now->tree));
+  return shards ? watch_sharding(options, *now) : exit_ok;
 }
 
 } // namespace
@@ -331,18 +342,20 @@ void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl
       "new-disks removes nobody. It lets members vote again after most of them were started with new or restored data\n"
       "directories.\nExamples:\n  crema ctl force-epoch remove n3 n4 n5\n  crema ctl force-epoch new-disks");
   auto of_job = [&](CLI::App* command, const char* example) {
-    command->add_option("JOB", options->job, "Act only if this job is running (`crema ctl jobs`)");
+    command->add_option("JOB", options->job, "Act only if this job is running, and no other (`crema ctl jobs`)");
     command->footer(example);
   };
-  of_job(add("cancel", "Cancel the running change, and restore the previous owners", cancel),
-         "Possible only while data is still being copied.\nExample:\n  crema ctl cancel");
+  of_job(add("cancel", "Cancel the running change of members, or the sharding of a bucket", cancel),
+         "Possible only while data is still being copied. The previous owners are restored, and a bucket stays in "
+         "one\npartition.\nExample:\n  crema ctl cancel");
   of_job(add("pause", "Pause the copying of data for the running change, until `resume`", pause),
          "Example:\n  crema ctl pause");
   of_job(add("resume", "Resume a paused change", resume), "Example:\n  crema ctl resume");
   auto* following = add("jobs", "Show the running change, its progress, and what it waits for", jobs);
   following->add_flag("--watch", options->watch, "Follow the change until a majority knows that it has ended");
   following->footer(
-      "With --watch, the exit code is 0 when the change is done, and 1 if it was cancelled.\nExample:\n  crema ctl "
+      "With --watch, the exit code is 0 when the change is done, and 1 if it was cancelled or has failed. If a "
+      "bucket\nis sharded during a change of members, it follows both.\nExample:\n  crema ctl "
       "jobs --watch");
   auto* drawing = add("ring", "Draw each node's share of the partitions, and pending moves", ring);
   drawing->add_flag("--partitions", options->partitions, "List the owners of each partition");

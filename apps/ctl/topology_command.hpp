@@ -32,6 +32,11 @@ using plan_again_fn = std::function<std::optional<answer>()>;
 /// Nodes that have just been started for the first time cannot vote yet: they are waited for.
 /// @param plan_again if set, is called before another try when a different change came first.
 std::optional<answer> commit_at(const ctl_options& options, std::string plan, const plan_again_fn& plan_again = {});
+/// Waits a few seconds until all members know the epoch, so that any of them shows the change.
+/// @returns the members that do not know it.
+std::vector<std::string> wait_until_known(const std::vector<address>& nodes, uint64_t epoch);
+/// Asks on the terminal. @returns true for a yes.
+bool is_confirmed(const std::string& question);
 struct agreed_change {
   nlohmann::json plan;
   uint64_t epoch = 0;

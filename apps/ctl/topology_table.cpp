@@ -22,10 +22,8 @@ using row = std::vector<std::string>;
 constexpr size_t ring_bar_width = 40;
 constexpr uint64_t job_bar_width = 24;
 
-const json& job_of(const json& topology) { return field_in(topology, "job"); }
-
 std::string phase_of(const json& topology) {
-  auto paused = text_in(job_of(topology), "paused") == "true";
+  auto paused = text_in(member_change_in(topology), "paused") == "true";
   return text_in(topology, "phase") + (paused ? ", paused" : "");
 }
 
@@ -55,6 +53,41 @@ std::string pace_of(const json& job) {
 std::string waiting_of(const json& job) {
   auto why = text_in(job, "waits_for");
   return why.empty() || why == "paused" ? "" : "waiting: " + why; // That it is paused is said elsewhere.
+}
+
+/// "[######------------------]  25 %  250 of 1000 keys copied, about 1 MiB of 4 MiB"
+std::string copied_of(const json& sharding) {
+  auto bytes = number_in(sharding, "bytes"), copied = number_in(sharding, "bytes_copied");
+  return fmt::format("{}  {} of {} copied, about {} of {}", progress_bar(copied, bytes),
+                     number_in(sharding, "keys_copied"), protocol::number(number_in(sharding, "keys"), "key"),
+                     protocol::bytes_in_words(copied), protocol::bytes_in_words(bytes));
+}
+
+const char* state_of_sharding(const json& sharding) {
+  return text_in(sharding, "failed") == "true"   ? "failed"
+         : text_in(sharding, "paused") == "true" ? "paused"
+                                                 : "copying";
+}
+
+/// Why the sharding has failed, waits, or has begun again. Empty if none of that has happened.
+std::string remark_on_sharding(const json& topology) {
+  const auto& sharding = field_in(topology, "sharding");
+  auto note = text_in(sharding, "note");
+  if (text_in(sharding, "failed") == "true")
+    return note + " (`crema ctl resume` tries again, and `crema ctl cancel` gives up)";
+  auto waiting = member_change_in(topology).is_object() ? "" : waiting_of(field_in(topology, "job"));
+  return !waiting.empty() || note.empty() ? waiting : "began again: " + note;
+}
+
+/// Some lines, or nothing if no bucket is being sharded.
+std::string format_sharding(const json& topology) {
+  const auto& sharding = field_in(topology, "sharding");
+  if (!sharding.is_object())
+    return "";
+  auto remark = harmless(remark_on_sharding(topology));
+  return fmt::format("job {} (epoch {}, {}): shard bucket {}\n{}\n{}", number_in(sharding, "id"),
+                     number_in(topology, "epoch"), state_of_sharding(sharding), harmless(text_in(sharding, "bucket")),
+                     copied_of(sharding), remark.empty() ? "" : remark + "\n");
 }
 
 /// Names of owners, by partition. A row is empty if it is malformed, or if no bucket has that partition.
@@ -109,6 +142,12 @@ void add_list(std::string& text, const char* title, const std::vector<std::strin
 }
 
 } // namespace
+
+const json& member_change_in(const json& topology) {
+  static const json none;
+  const auto &job = field_in(topology, "job"), &sharding = field_in(topology, "sharding");
+  return sharding.is_object() && field_in(sharding, "id") == field_in(job, "id") ? none : job;
+}
 
 std::string progress_bar(uint64_t done, uint64_t all) {
   done = std::min(done, all);
@@ -183,7 +222,7 @@ std::string format_ring(const json& topology) {
   const auto* listed = topology.contains("partitions_in_use") ? "partitions_in_use" : "owners";
   auto text = fmt::format("epoch {}, {}: {}\n", number_in(topology, "epoch"), phase_of(topology),
                           protocol::number(field_in(topology, listed).size(), "partition"));
-  auto& job = job_of(topology);
+  auto& job = member_change_in(topology);
   add_list(text, "changes", texts_in(job, "changes"));
   std::map<std::string, std::string> groups;
   for (const auto& g : list_in(topology, "groups"))
@@ -228,10 +267,11 @@ std::string format_partitions(const json& topology) {
 }
 
 std::string format_job(const json& topology) {
-  const auto& job = job_of(topology);
+  const auto& job = member_change_in(topology);
   auto epoch = number_in(topology, "epoch");
+  auto sharding = format_sharding(topology);
   if (!job.is_object())
-    return fmt::format("no change is under way (epoch {})\n", epoch);
+    return !sharding.empty() ? sharding : fmt::format("no change is under way (epoch {})\n", epoch);
   auto text = fmt::format("job {} (epoch {}, {}): {}\n", number_in(job, "id"), epoch, phase_of(topology),
                           harmless(joined(texts_in(job, "changes"), ", ")));
   auto done = done_of(job);
@@ -241,7 +281,7 @@ std::string format_job(const json& topology) {
     text += done + pace_of(job) + "\n";
   if (auto waiting = waiting_of(job); !waiting.empty())
     text += harmless(waiting) + "\n";
-  return text;
+  return text + sharding;
 }
 
 void show_drained(json& status) {
@@ -267,7 +307,9 @@ void add_topology(json& status, const json& topology) {
       node["next"] = "crema ctl plan join " + text_in(node, "name");
       status["waiting to join"].push_back(std::move(node));
     }
-  const auto& job = job_of(topology);
+  if (const auto& sharding = field_in(topology, "sharding"); sharding.is_object())
+    status["sharding"] = fmt::format("job {}, {}", number_in(sharding, "id"), format_sharding_progress(topology));
+  const auto& job = member_change_in(topology);
   if (!job.is_object())
     return;
   status["change"] =
@@ -279,8 +321,17 @@ void add_topology(json& status, const json& topology) {
     status["progress"] = text;
 }
 
+std::string format_sharding_progress(const json& topology) {
+  const auto& sharding = field_in(topology, "sharding");
+  auto remark = remark_on_sharding(topology);
+  return harmless(fmt::format("bucket {}, {} {}{}", text_in(sharding, "bucket"), state_of_sharding(sharding),
+                              copied_of(sharding), remark.empty() ? "" : "; " + remark));
+}
+
 std::string format_progress(const json& topology) {
-  const auto& job = job_of(topology);
+  const auto& job = member_change_in(topology);
+  if (!job.is_object() && field_in(topology, "sharding").is_object())
+    return "sharding of " + format_sharding_progress(topology);
   auto text = fmt::format("epoch {}, {}", number_in(topology, "epoch"), phase_of(topology));
   auto to_get = number_in(job, "vnodes_to_get");
   if (to_get > 0)
