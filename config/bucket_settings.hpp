@@ -29,7 +29,7 @@ nlohmann::json budget_json(uint64_t bytes, protocol::eviction_policy policy);
 nlohmann::json settings_of(const protocol::bucket& bucket);
 /// The settings, and the fields that are fixed when the bucket is created.
 nlohmann::json definition_of(const protocol::bucket& bucket);
-/// What a bucket is from its first to its last day: mode, conflict, and whether it is in one partition.
+/// The fields that set-bucket cannot change: mode, conflict, and whether the bucket is in one partition.
 void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& conflict, bool& in_one_partition);
 const char* transactions_of(const protocol::bucket& bucket);
 

@@ -18,9 +18,14 @@ const bucket_config* find_named(const std::vector<bucket_config>& all, const std
   return found == all.end() ? nullptr : &*found;
 }
 
-bool created_at_run_time(const protocol::ring& ring, const std::string& name) {
-  const auto* bucket = find_named(ring.buckets, name);
-  return bucket != nullptr && bucket->id >= protocol::ring::first_of_run_time;
+/// Sharding gives a bucket a new id, but does not change where it came from.
+bool created_at_run_time(const protocol::bucket& bucket) {
+  return bucket.predecessor.value_or(bucket.id) >= protocol::ring::first_of_run_time;
+}
+
+void put_in_one_partition(bucket_config& bucket) {
+  bucket.in_one_partition = true;
+  bucket.ordered_pipelines = false;
 }
 
 std::string group_in(const protocol::ring& ring, node_id node) {
@@ -69,7 +74,11 @@ public:
     };
     created_with("mode", quoted(word_of(bucket.mode)), quoted(word_of(known->mode)));
     created_with("conflict", quoted(word_of(bucket.conflict)), quoted(word_of(known->conflict)));
-    created_with("transactions", quoted(transactions_of(bucket)), quoted(transactions_of(*known)));
+    if (bucket.is_sharded() && known->in_one_partition)
+      add(path + ".transactions", "\"slot\" does not count: the bucket was created with \"bucket\"",
+          "crema ctl bucket shard " + bucket.name + " changes the cluster; or the original value");
+    else if (!known->predecessor) // Files from before and after the sharding are both right.
+      created_with("transactions", quoted(transactions_of(bucket)), quoted(transactions_of(*known)));
     created_with("db", std::to_string(bucket.db), std::to_string(known->db));
     auto here = settings_of(bucket), there = settings_of(*known), unsaid = settings_of(by_default());
     there.update(budget_json(known->maxmemory, known->maxmemory_policy));
@@ -134,17 +143,29 @@ std::vector<bucket_config> founding_buckets(const std::vector<bucket_config>& fi
   return result;
 }
 
+std::vector<bucket_config> before_sharding(std::vector<bucket_config> filed, const protocol::ring& ring) {
+  for (auto& b : filed)
+    if (const auto* known = find_named(ring.buckets, b.name);
+        known != nullptr && b.has_primaries() && !created_at_run_time(*known) &&
+        (known->predecessor || (ring.sharding && ring.sharding->source == known->id)))
+      put_in_one_partition(b);
+  return filed;
+}
+
 std::vector<std::vector<bucket_config>> buckets_once_filed(const std::vector<bucket_config>& file,
                                                            const std::vector<bucket_config>& recorded,
                                                            const protocol::ring& ring) {
   std::vector<bucket_config> fewer, more;
   for (const auto& b : recorded)
-    if (!created_at_run_time(ring, b.name))
+    if (const auto* known = find_named(ring.buckets, b.name); known == nullptr || !created_at_run_time(*known))
       fewer.push_back(b);
   more = fewer;
   for (const auto& b : ring.buckets)
-    if (b.id >= protocol::ring::first_of_run_time)
+    if (created_at_run_time(b)) {
       more.push_back(b);
+      if (b.predecessor)
+        put_in_one_partition(more.back());
+    }
   return {file, std::move(fewer), std::move(more)};
 }
 

@@ -16,6 +16,10 @@ namespace crema::config {
 std::vector<bucket_config> founding_buckets(const std::vector<bucket_config>& file,
                                             const std::vector<bucket_config>& recorded, bool alone);
 
+/// Puts the buckets that were sharded since the founding back into one partition. Nodes compare what the cluster began
+/// with, so those whose files say "slot" by now still agree with the others.
+std::vector<bucket_config> before_sharding(std::vector<bucket_config> filed, const protocol::ring& ring);
+
 /// Releases up to message version 13 compare the buckets of the file with which they were started. These are the lists
 /// that such a file may have had, since buckets were created while the cluster ran and then written into it.
 std::vector<std::vector<bucket_config>> buckets_once_filed(const std::vector<bucket_config>& file,

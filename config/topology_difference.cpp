@@ -128,7 +128,13 @@ private:
       json settings{{"name", b.name}};
       if (b.has_primaries() && now.contains("min_in_sync") && b.min_in_sync_of(b.n) != 0) // Older releases lack it.
         all["min_in_sync"] = b.min_in_sync_of(b.n);
-      if (now.contains("ordered_pipelines"))
+      if (b.is_sharded() && text_in(now, "transactions") == "bucket") {
+        result_.notes.push_back(
+            fmt::format("bucket {0} stays in one partition (`crema ctl bucket shard {0}` changes it)", b.name));
+        all.erase("ordered_pipelines");
+      }
+      // A file from before the sharding cannot name this field, and its clients rely on the order.
+      if (now.contains("ordered_pipelines") && !(b.in_one_partition && now.contains("was_one_partition")))
         all["ordered_pipelines"] = b.ordered_pipelines;
       if (now.contains("primary_zone"))
         all["primary_zone"] = b.primary_zone;

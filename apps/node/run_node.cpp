@@ -106,9 +106,11 @@ int run_on_store(const config::cluster_config& file, const config::cluster_confi
   auto clocks = store->load_clocks();
   if (!clocks.what.ok())
     return end_start(self, config, directory, clocks.what.error);
-  auto env = make_env(config, me.name, ring.ring, ring.origin, std::move(shared));
+  auto founded = config;
+  founded.buckets = config::before_sharding(config.buckets, *ring.ring);
+  auto env = make_env(std::move(founded), me.name, ring.ring, ring.origin, std::move(shared));
   if (ring.ring->epoch > 1) // Before that, who has other buckets might lose what is written to them.
-    for (const auto& buckets : config::buckets_once_filed(file.buckets, config.buckets, *ring.ring))
+    for (const auto& buckets : config::buckets_once_filed(file.buckets, env->config.buckets, *ring.ring))
       env->known_as.insert(fingerprint_with(*env, buckets));
   env->incarnation = incarnation;
   env->release = CREMA_VERSION;

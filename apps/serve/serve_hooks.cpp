@@ -146,8 +146,8 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
                me().zone, me().name);
   if (options_.sharded &&
       std::none_of(ring.buckets.begin(), ring.buckets.end(), std::mem_fn(&protocol::bucket::is_sharded))) {
-    constexpr const char* why = "--sharded: this cluster was founded without it, and its dbs cannot be split. Leave "
-                                "the option out, or restore a backup into a new cluster";
+    constexpr const char* why = "--sharded: this cluster was founded without it. Leave the option out, and shard "
+                                "each db that needs it while the cluster runs: crema ctl bucket shard DB";
     if (!record.joins)
       return fail(why);
     log_->warn("{}", why); // The node is a member by now, and the cluster counts on it.

@@ -94,6 +94,28 @@ TEST_F(Founding, AFileThatKeepsUpWithTheClusterIsFoundAgainByItsBuckets) {
   }
 }
 
+TEST_F(Founding, FilesFromBeforeAndAfterAShardingAgree) {
+  file.buckets[0].mode = bucket_mode::strong;
+  ring.buckets = file.buckets;
+  ring.buckets[0].predecessor = std::exchange(ring.buckets[0].id, protocol::ring::first_of_run_time);
+  ring.buckets[0].ordered_pipelines = true;
+  for (auto is_old : {true, false}) {
+    file.buckets[0].in_one_partition = is_old;
+    file.buckets[0].ordered_pipelines = !is_old;
+    EXPECT_EQ(told(), "");
+    auto founded = before_sharding(file.buckets, ring);
+    EXPECT_TRUE(founded[0].in_one_partition && !founded[0].ordered_pipelines);
+    EXPECT_EQ(names(buckets_once_filed(file.buckets, founded, ring)[1]), names(founded));
+  }
+}
+
+TEST_F(Founding, AFileCannotShardABucket) {
+  file.buckets[0].mode = bucket_mode::strong;
+  ring.buckets = file.buckets;
+  ring.buckets[0].in_one_partition = true;
+  EXPECT_NE(told().find("crema ctl bucket shard default"), std::string::npos) << told();
+}
+
 TEST_F(Founding, NothingIsToldOfAFileThatIsTrueOrSaysNothing) {
   EXPECT_EQ(told(), "");
   ring.buckets = {bucket("other", 0)};
