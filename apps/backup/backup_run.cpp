@@ -5,7 +5,6 @@
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "config/current_file.hpp"
-#include "config/json_reader.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
 #include <fmt/format.h>
@@ -32,6 +31,16 @@ std::string id_in_cluster(const nlohmann::json& status, const char* field) {
     if (auto told = id.empty() ? ask_at({m.where}, {"KV.STATUS"}, unanswered, std::chrono::seconds{2}) : std::nullopt)
       id = text_in(told->tree, field);
   return id;
+}
+
+/// @param told a bucket in a node's status.
+saved_bucket empty_bucket_like(const nlohmann::json& told, const backup_point& point) {
+  saved_bucket bucket;
+  bucket.settings = config::configured_bucket(told);
+  bucket.whole = true;
+  if (auto partitions = number_in(told, "partitions"); partitions != point.partitions)
+    bucket.partitions = partitions;
+  return bucket;
 }
 
 } // namespace
@@ -66,11 +75,9 @@ bool backup_run::look() {
     why_ = nodes_.why();
     return false;
   }
-  auto told = nodes_.ask({"KV.STATUS"});
-  std::vector<config::problem> ignored;
-  auto status = told && !told->is_error() ? config::read_json(told->text, ignored) : std::nullopt;
+  auto status = nodes_.ask_status();
   if (!status || !may_read_all()) {
-    why_ = !why_.empty() ? why_ : told ? without_code(told->text) : nodes_.why();
+    why_ = !why_.empty() ? why_ : nodes_.why();
     return false;
   }
   point_.number = archive_.next_number();
@@ -97,7 +104,7 @@ bool backup_run::look() {
     return false;
   }
   for (const auto& b : list_in(*status, "buckets"))
-    choose_chain(config::configured_bucket(b));
+    choose_chain(empty_bucket_like(b, point_));
   return true;
 }
 
@@ -116,13 +123,12 @@ bool backup_run::may_read_all() {
 }
 
 /// What the backup before has need not be read again, if it is whole, and the bucket still the same.
-void backup_run::choose_chain(const nlohmann::ordered_json& settings) {
-  saved_bucket bucket;
-  bucket.settings = settings;
+void backup_run::choose_chain(saved_bucket bucket) {
   const auto* before = archive_.find(point_.number - 1);
   const auto* known = before != nullptr ? before->find_bucket(bucket.name()) : nullptr;
   bucket_chain chain;
-  if (known != nullptr && known->kind() == bucket.kind() && before->partitions == point_.partitions) {
+  if (known != nullptr && known->kind() == bucket.kind() && known->partitions == bucket.partitions &&
+      before->partitions == point_.partitions) {
     chain = archive_.chain_of(*before, bucket.name());
     auto damage = chain.empty() ? archive_.error() : damage_in(archive_.directory(), chain, false);
     if (!damage.empty()) {
@@ -157,9 +163,21 @@ bool backup_run::save_bucket(size_t number) {
   }
 }
 
+bool backup_run::look_for_sharding(const std::string& name, std::optional<saved_bucket>& sharded) {
+  auto status = nodes_.ask_status();
+  if (!status) {
+    why_ = nodes_.why();
+    return false;
+  }
+  for (const auto& b : list_in(*status, "buckets"))
+    if (text_in(b, "name") == name && text_in(b, "transactions") == "slot")
+      sharded = empty_bucket_like(b, point_);
+  return true;
+}
+
 bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback) {
   auto& bucket = point_.buckets[number];
-  auto order = order_of(bucket.settings, point_.partitions);
+  auto order = order_of(bucket, point_);
   merged_keys known{archive_.directory(), chains_[number], false, order};
   if (!save_point()) // It makes the folder.
     return false;
@@ -177,7 +195,12 @@ bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setb
                      }};
   auto looked_at_before = looked_at_;
   auto whole = saver.save(bucket.name(), by_snapshots);
-  if (saver.set_back_by() != bucket_saver::setback::none) {
+  auto is_set_back = saver.set_back_by() != bucket_saver::setback::none;
+  // A sharding ends a snapshot. A scan goes on in another order, in which the saver would skip keys.
+  std::optional<saved_bucket> sharded;
+  if (order.one_partition && (is_set_back || !by_snapshots) && !look_for_sharding(bucket.name(), sharded))
+    return false;
+  if (is_set_back || sharded) {
     looked_at_ = looked_at_before;
     auto parts = std::exchange(bucket.parts, {});
     if (!save_point())
@@ -187,6 +210,12 @@ bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setb
         std::filesystem::remove(archive_.directory() + "/" + file->name);
     setback = saver.set_back_by();
     why_ = saver.error();
+    if (sharded) {
+      bucket = std::move(*sharded);
+      chains_[number].clear();
+      setback = bucket_saver::setback::snapshot_ended;
+      why_ = "it has been sharded";
+    }
     return false;
   }
   bucket.keys = saver.keys();

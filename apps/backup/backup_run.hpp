@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,9 @@ private:
   /// What the cluster is like. @returns false, with the reason in `why_`; so do the others.
   bool look();
   bool may_read_all();
-  void choose_chain(const nlohmann::ordered_json& settings);
+  void choose_chain(saved_bucket bucket);
+  /// Sets `sharded` to the bucket's new form if it is not in one partition any more.
+  bool look_for_sharding(const std::string& name, std::optional<saved_bucket>& sharded);
   bool save_bucket(size_t number);
   /// Keeps nothing of a try that has met a setback, since a later one reads the bucket as of another moment.
   bool try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback);

@@ -51,7 +51,7 @@ bool bucket_saver::save(const std::string& bucket, bool by_snapshots) {
     return lost_nodes();
   if (!by_snapshots && !save_key_by_key())
     return false;
-  if (by_snapshots && !order_.one_partition && !open_cut())
+  if (by_snapshots && !(order_.one_partition ? open_whole() : open_cut()))
     return false;
   for (uint32_t partition = 0; by_snapshots && partition < (order_.one_partition ? 1 : order_.partitions); ++partition)
     if (!save_partition(partition))
@@ -72,13 +72,23 @@ std::optional<resp_reply> bucket_saver::ask_snapshot(const std::vector<std::stri
 }
 
 bool bucket_saver::check_snapshot_reply(const resp_reply& told) {
-  if (!told.is_error())
-    return true;
-  if (told.text.rfind("NOSNAPSHOT", 0) == 0)
+  return !told.is_error() || fail_snapshot(without_code(told.text));
+}
+
+bool bucket_saver::fail_snapshot(std::string error) {
+  if (ends_snapshot(error))
     setback_ = setback::snapshot_ended;
-  else if (told.text.rfind("NOPERM", 0) == 0 || told.text.find("unknown command") != std::string::npos)
+  else if (error.rfind("NOPERM", 0) == 0 || error.find("unknown command") != std::string::npos)
     setback_ = setback::no_snapshots;
-  return fail(without_code(told.text));
+  return fail(std::move(error));
+}
+
+bool bucket_saver::open_whole() {
+  auto opened = open_only_partition(nodes_);
+  if (!opened)
+    return fail_snapshot(opened.error().text);
+  cut_.push_back(std::move(*opened));
+  return true;
 }
 
 /// A cluster with an older member has no cuts, but no transactions across partitions either.

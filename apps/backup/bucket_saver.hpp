@@ -49,6 +49,7 @@ private:
   bool fail(std::string why);
   bool lost_nodes();
   bool save_key_by_key();
+  bool open_whole();
   bool open_cut();
   bool keep_cut_open();
   bool save_partition(uint32_t partition);
@@ -56,6 +57,7 @@ private:
   bool save_collection(const open_snapshot& from, const looked_at& x, resp_reply& read);
   std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
   bool check_snapshot_reply(const resp_reply& told);
+  bool fail_snapshot(std::string error);
   bool compare(const std::vector<resp_reply>& listed);
   bool ask_versions();
   bool read_changed();

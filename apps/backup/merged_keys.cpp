@@ -17,8 +17,9 @@ bool key_order::before(std::string_view a, std::string_view b) const {
   return of_a != of_b ? of_a < of_b : a < b;
 }
 
-key_order order_of(const nlohmann::json& settings, uint64_t partitions) {
-  return {static_cast<uint32_t>(partitions), config::text_in(settings, "transactions") == "bucket"};
+key_order order_of(const saved_bucket& bucket, const backup_point& point) {
+  return {static_cast<uint32_t>(bucket.partitions != 0 ? bucket.partitions : point.partitions),
+          config::text_in(bucket.settings, "transactions") == "bucket"};
 }
 
 merged_keys::merged_keys(const std::string& directory, const bucket_chain& chain, bool with_values,

@@ -22,8 +22,7 @@ struct key_order {
   partition_id partition_of(std::string_view key) const;
   bool before(std::string_view a, std::string_view b) const;
 };
-/// @param settings of the bucket.
-key_order order_of(const nlohmann::json& settings, uint64_t partitions);
+key_order order_of(const saved_bucket& bucket, const backup_point& point);
 
 class merged_keys {
 public:

@@ -22,6 +22,8 @@ constexpr uint64_t format_of_backups = 1;
 /// over such a backup, and restore an older one.
 constexpr const char* collections_marker = "support for collections in this release";
 constexpr const char* deadlines_marker = "support for expiring hash fields in this release";
+/// Older releases would merge the backups of such a bucket in the wrong order.
+constexpr const char* partitions_marker = "support for buckets that were sharded later in this release";
 
 json json_of(const file_facts& x) { return {{"name", x.name}, {"bytes", x.bytes}, {"sha256", x.sha256}}; }
 
@@ -41,12 +43,13 @@ saved_bucket bucket_in(const json& tree) {
   x.whole = flag_in(tree, "whole");
   x.keys = number_in(tree, "keys");
   x.missing = number_in(tree, "missing");
+  x.partitions = number_in(tree, "partitions");
   for (const auto& part : list_in(tree, "parts"))
     if (file_in(part, "keys").name == collections_marker)
       x.needs = saved_bucket::feature::collections;
     else if (file_in(part, "keys").name == deadlines_marker)
       x.needs = saved_bucket::feature::field_deadlines;
-    else
+    else if (file_in(part, "keys").name != partitions_marker)
       x.parts.push_back({file_in(part, "keys"), file_in(part, "values")});
   return x;
 }
@@ -93,6 +96,8 @@ std::string to_text(const backup_point& x) {
         json_of({b.needs == saved_bucket::feature::collections ? collections_marker : deadlines_marker, 0, ""});
     if (b.needs != saved_bucket::feature::strings)
       parts.push_back({{"keys", marker}, {"values", marker}});
+    if (auto other_order = json_of({partitions_marker, 0, ""}); b.partitions != 0 && !b.whole)
+      parts.push_back({{"keys", other_order}, {"values", other_order}});
     for (const auto& part : b.parts)
       parts.push_back({{"keys", json_of(part.keys)}, {"values", json_of(part.values)}});
     buckets.push_back({{"settings", b.settings},
@@ -100,6 +105,8 @@ std::string to_text(const backup_point& x) {
                        {"keys", b.keys},
                        {"missing", b.missing},
                        {"parts", std::move(parts)}});
+    if (b.partitions != 0)
+      buckets.back()["partitions"] = b.partitions;
   }
   json tree{{"format", format_of_backups},     {"number", x.number},           {"cluster", x.cluster},
             {"cluster_id", x.cluster_id},      {"founding_id", x.founding_id}, {"nodes", x.nodes},

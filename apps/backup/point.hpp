@@ -28,13 +28,14 @@ struct saved_bucket {
   uint64_t keys = 0;    ///< That there were.
   uint64_t missing = 0; ///< So many of them could not be read: they are as the backup before has them, or not there.
   std::vector<saved_part> parts;
+  uint64_t partitions = 0; ///< Set if it was sharded while it ran, and has fewer partitions than the cluster.
   /// The newest feature that its own parts use.
   enum class feature : uint8_t { strings, collections, field_deadlines };
   feature needs = feature::strings;
 
   std::string name() const;
   bool is_called(const std::string& name_or_db) const;
-  /// What a bucket is for all its life: "eventual, siblings", "strong, transactions: slot".
+  /// The settings that decide how its keys are saved: "eventual, siblings", "strong, transactions: slot".
   std::string kind() const;
 };
 

@@ -1,21 +1,16 @@
 #include "apps/dump/collection_dumper.hpp"
 
 #include "apps/transfer/interrupt.hpp"
-#include "protocol/ring/slot.hpp"
 
 #include <map>
 #include <utility>
 
 namespace crema::cli {
 
-std::string collection_dumper::partition_of(const std::string& key) const {
-  return std::to_string(bucket_.one_partition ? 0 : protocol::partition_of(key, nodes_.partitions()));
-}
-
 result<std::vector<std::string>> collection_dumper::dump_small(const std::vector<std::string>& keys) {
   std::map<std::string, std::vector<std::string>> left; // By partition.
   for (const auto& key : keys)
-    left[partition_of(key)].push_back(key);
+    left[bucket_.partition_of(key)].push_back(key);
   std::vector<std::string> others;
   while (!left.empty()) {
     auto sent = true;
@@ -35,6 +30,9 @@ result<std::vector<std::string>> collection_dumper::dump_small(const std::vector
     for (auto x = left.begin(); x != left.end();)
       x = x->second.empty() ? left.erase(x) : std::next(x);
   }
+  // After a sharding, partition 0 lacks most keys. They would all be read one by one.
+  if (bucket_.one_partition && !others.empty() && !nodes_.learn_partitions())
+    return fail(errc::shutting_down, nodes_.why());
   return others;
 }
 
@@ -73,12 +71,10 @@ result<void> collection_dumper::close() {
 }
 
 result<void> collection_dumper::open_for(const std::string& key) {
-  auto partition = partition_of(key);
-  if (snapshot_ && snapshot_->partition == partition)
+  if (snapshot_ && snapshot_->partition == bucket_.partition_of(key))
     return {};
   CREMA_CHECK(close());
-  CREMA_TRY(auto opened, ask_for_snapshot(nodes_, partition, {"OPEN"}));
-  snapshot_ = {partition, opened.text};
+  CREMA_TRY(snapshot_, open_partition_of(nodes_, bucket_.name, key));
   return {};
 }
 

@@ -14,8 +14,9 @@ namespace crema::cli {
 class collection_dumper {
 public:
   /// @param write takes each part, or the value of a string. False: the dump has to stop.
-  collection_dumper(pipeline& nodes, bucket_facts bucket, std::function<bool(record&&)> write)
-      : nodes_(nodes), bucket_(std::move(bucket)), write_(std::move(write)) {}
+  /// @param bucket one of nodes.buckets(), which follow a sharding.
+  collection_dumper(pipeline& nodes, const bucket_facts& bucket, std::function<bool(record&&)> write)
+      : nodes_(nodes), bucket_(bucket), write_(std::move(write)) {}
 
   /// Writes strings and small collections, many per round trip. @returns the other keys.
   result<std::vector<std::string>> dump_small(const std::vector<std::string>& keys);
@@ -25,7 +26,6 @@ public:
   result<void> close();
 
 private:
-  std::string partition_of(const std::string& key) const;
   /// Handles a reply to FETCH, and removes the keys that it covers.
   /// @returns the written keys that the rate has not counted: all but the first.
   size_t take_fetched(resp_reply& fetched, std::vector<std::string>& keys, std::vector<std::string>& others);
@@ -34,7 +34,7 @@ private:
   result<void> write_parts(const std::string& key, collection_export parts);
 
   pipeline& nodes_;
-  bucket_facts bucket_;
+  const bucket_facts& bucket_;
   std::function<bool(record&&)> write_;
   std::optional<open_snapshot> snapshot_;
 };

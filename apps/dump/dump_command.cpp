@@ -178,7 +178,8 @@ private:
     for (auto& key : listed)
       if (!rdb_ || rdb_->is_new(key.text, nodes_.partitions()))
         keys.push_back(std::move(key.text));
-    collection_dumper dumper{nodes_, bucket_, [this](record&& x) { return write(std::move(x)); }};
+    collection_dumper dumper{nodes_, *nodes_.find_bucket(bucket_.name),
+                             [this](record&& x) { return write(std::move(x)); }};
     if (bucket_.strong) {
       auto rest = dumper.dump_small(keys);
       if (!rest)

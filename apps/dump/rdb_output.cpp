@@ -97,7 +97,7 @@ void rdb_output::begin_bucket(const bucket_facts& bucket) {
 }
 
 bool rdb_output::is_new(const std::string& key, uint32_t partitions) {
-  auto& last = last_keys_[bucket_.one_partition ? 0 : protocol::partition_of(key, partitions)];
+  auto& last = last_keys_[protocol::partition_of(key, partitions)];
   if (key <= last) // No key is empty.
     return false;
   last = key;

@@ -20,7 +20,8 @@ public:
 
   void begin_bucket(const bucket_facts& bucket);
   /// Redis refuses a file that has a key twice. SCAN lists a partition in the order of its keys, and begins it again
-  /// after a change of nodes. @returns false for a key that it has listed before.
+  /// after a change of nodes or a sharding. @returns false for a key that it has listed before.
+  /// @param partitions those of the ring. Each lies within one partition of the bucket, before and after a sharding.
   bool is_new(const std::string& key, uint32_t partitions);
   void write(const record& x);
   /// Without this, the file has no end, and Redis refuses it.

@@ -9,13 +9,12 @@ namespace {
 
 result<void> copy_from_snapshot(batch_writer& writer, const bucket_facts& from, const std::string& key,
                                 const bucket_facts& to, const std::string& new_key) {
-  constexpr const char* partition = "0";
   CREMA_TRY(auto* nodes, writer.target().nodes_in(from));
-  CREMA_TRY(auto opened, ask_for_snapshot(*nodes, partition, {"OPEN"}));
-  CREMA_TRY(auto told, ask_for_snapshot(*nodes, partition, {"READ", opened.text, key}));
+  CREMA_TRY(auto opened, open_partition_of(*nodes, from.name, key));
+  CREMA_TRY(auto told, ask_for_snapshot(*nodes, opened.partition, {"READ", opened.id, key}));
   auto found = told.elements.empty() ? resp_reply{} : std::move(told.elements[0]);
   if (collection_export::applies_to(found)) {
-    collection_export parts{*nodes, {partition, opened.text}, key, found};
+    collection_export parts{*nodes, opened, key, found};
     for (auto is_last = false; !is_last;) {
       CREMA_CHECK(writer.target().nodes_in(from));
       CREMA_TRY(auto part, parts.next());
@@ -28,7 +27,7 @@ result<void> copy_from_snapshot(batch_writer& writer, const bucket_facts& from, 
     auto expires_at = static_cast<uint64_t>(std::max<int64_t>(found.elements[2].elements.at(0).integer, 0));
     CREMA_CHECK(writer.rewrite(to, commands_for_part(std::move(part), expires_at)));
   }
-  CREMA_CHECK(writer.target().ask(&from, {{"KV.SNAPSHOT", partition, "CLOSE", opened.text}}));
+  CREMA_CHECK(writer.target().ask(&from, {{"KV.SNAPSHOT", opened.partition, "CLOSE", opened.id}}));
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include "apps/transfer/interrupt.hpp"
 
 #include <algorithm>
+#include <thread>
 
 namespace crema::cli {
 
@@ -17,9 +18,44 @@ result<resp_reply> ask_for_snapshot(pipeline& nodes, const std::string& partitio
   return std::move(*told);
 }
 
+/// Partition 0 also exists after the bucket has been sharded, but then holds only some of its keys. So the same node is
+/// asked for partition 1 next, which it must not know.
+result<open_snapshot> open_only_partition(pipeline& nodes) {
+  auto told = interrupted() ? std::nullopt
+                            : nodes.ask_all({{"KV.SNAPSHOT", "0", "OPEN"}, {"KV.SNAPSHOT", "1", "CLOSE", "0-0"}}, true);
+  if (!told)
+    return fail(errc::shutting_down, interrupted() ? "interrupted" : nodes.why());
+  if (told->front().is_error())
+    return fail(without_code(told->front().text));
+  if (told->back().text == "ERR there is no such partition")
+    return open_snapshot{"0", std::move(told->front().text)};
+  nodes.ask({"KV.SNAPSHOT", "0", "CLOSE", told->front().text}); // Otherwise it ends after a minute.
+  return fail("NOSNAPSHOT the bucket has been sharded");
+}
+
+result<open_snapshot> open_partition_of(pipeline& nodes, const std::string& bucket, const std::string& key) {
+  constexpr std::chrono::milliseconds between{50};
+  auto end = std::chrono::steady_clock::now() + nodes.patience();
+  const auto& facts = *nodes.find_bucket(bucket);
+  for (; facts.one_partition; std::this_thread::sleep_for(between)) {
+    auto opened = open_only_partition(nodes);
+    if (opened || !has_snapshot_ended(opened.error()) || std::chrono::steady_clock::now() > end)
+      return opened;
+    if (!nodes.learn_partitions())
+      return fail(errc::shutting_down, nodes.why());
+  }
+  auto partition = facts.partition_of(key);
+  CREMA_TRY(auto opened, ask_for_snapshot(nodes, partition, {"OPEN"}));
+  return open_snapshot{partition, std::move(opened.text)};
+}
+
 bool is_cluster_lost(const failure& x) { return x.why == errc::shutting_down; }
 
-bool has_snapshot_ended(const failure& x) { return x.text.rfind("NOSNAPSHOT", 0) == 0; }
+bool has_snapshot_ended(const failure& x) { return ends_snapshot(x.text); }
+
+bool ends_snapshot(const std::string& error) {
+  return error.rfind("NOSNAPSHOT", 0) == 0 || error.rfind("TRYAGAIN", 0) == 0;
+}
 
 /// [version, type, [expiry]], and from FETCH also the first part.
 bool collection_export::applies_to(const resp_reply& read) {

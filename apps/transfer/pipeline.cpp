@@ -3,6 +3,8 @@
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/error_words.hpp"
+#include "config/json_reader.hpp"
+#include "protocol/ring/slot.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -38,7 +40,16 @@ bool passes(const std::string& error) {
   return may_do_elsewhere(error) || why == in_words(errc::shutting_down) || why == in_words(errc::stale_epoch);
 }
 
+void read_partitions(const nlohmann::json& told, uint32_t of_ring, bucket_facts& bucket) {
+  bucket.one_partition = text_in(told, "transactions") == "bucket";
+  bucket.partitions = told.contains("partitions") ? static_cast<uint32_t>(number_in(told, "partitions")) : of_ring;
+}
+
 } // namespace
+
+std::string bucket_facts::partition_of(std::string_view key) const {
+  return std::to_string(one_partition ? 0 : protocol::partition_of(key, partitions));
+}
 
 pipeline::pipeline(const std::vector<address>& given, milliseconds patience, uint32_t rate)
     : nodes_(given), by_default_(given.empty()), patience_(patience), rate_(rate) {}
@@ -75,6 +86,26 @@ bool pipeline::learn_buckets() {
   return true;
 }
 
+std::optional<nlohmann::json> pipeline::ask_status() {
+  auto told = ask({"KV.STATUS"});
+  std::vector<config::problem> ignored;
+  auto status = told && !told->is_error() ? config::read_json(told->text, ignored) : std::nullopt;
+  if (told && !status)
+    why_ = told->is_error() ? without_code(told->text) : "the reply to KV.STATUS cannot be read";
+  return status;
+}
+
+bool pipeline::learn_partitions() {
+  auto status = ask_status();
+  if (!status)
+    return false;
+  for (const auto& told : list_in(*status, "buckets"))
+    for (auto& bucket : buckets_)
+      if (bucket.name == text_in(told, "name"))
+        read_partitions(told, partitions_, bucket);
+  return true;
+}
+
 void pipeline::learn(const nlohmann::json& status) {
   if (by_default_) {
     nodes_ = nodes_to_ask({});
@@ -84,11 +115,12 @@ void pipeline::learn(const nlohmann::json& status) {
   }
   partitions_ = static_cast<uint32_t>(number_in(status, "partitions"));
   buckets_.clear();
-  for (const auto& b : list_in(status, "buckets"))
+  for (const auto& b : list_in(status, "buckets")) {
     buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
                         text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings",
-                        text_in(b, "mode") == "strong", text_in(b, "transactions") == "bucket",
-                        text_in(b, "conflict") == "crdt"});
+                        text_in(b, "mode") == "strong", false, text_in(b, "conflict") == "crdt"});
+    read_partitions(b, partitions_, buckets_.back());
+  }
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }
 

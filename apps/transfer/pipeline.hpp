@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace crema::cli {
@@ -28,6 +29,10 @@ struct bucket_facts {
   bool strong = false;
   bool one_partition = false; ///< All keys of the bucket are in one partition.
   bool convergent = false;    ///< Its conflict rule is crdt.
+  uint32_t partitions = 0;    ///< Unless `one_partition`. A bucket that was sharded later may have fewer than the ring.
+
+  /// The number by which KV.SNAPSHOT knows the key's partition.
+  std::string partition_of(std::string_view key) const;
 };
 
 class pipeline {
@@ -49,6 +54,8 @@ public:
   bool open();
   /// Asks again which buckets there are.
   bool learn_buckets();
+  /// Asks again how the known buckets are partitioned, because one may have been sharded. Pointers to them stay valid.
+  bool learn_partitions();
   const std::vector<bucket_facts>& buckets() const { return buckets_; }
   uint32_t partitions() const { return partitions_; }
   std::chrono::milliseconds patience() const { return patience_; }
@@ -68,6 +75,8 @@ public:
   void flush();
   /// One command, by itself.
   std::optional<resp_reply> ask(const std::vector<std::string>& words);
+  /// KV.STATUS, from another node if this one fails.
+  std::optional<nlohmann::json> ask_status();
   /// One request, by itself. @returns no replies if it is not repeatable and may or may not have run.
   std::optional<std::vector<resp_reply>> ask_all(std::vector<std::vector<std::string>> commands, bool repeatable);
   /// Adds a note to the cluster's events. A refusal by an older node, or for a lack of rights, does not stop a
