@@ -435,7 +435,9 @@ void on_order(ring_manager_self self, topology_query& x) {
       return tell(error_json(error));
     auto& plan = std::get<protocol::topology_plan>(result);
     if (plan.after.sharding && !st.ring().sharding)
-      if (auto why = protocol::lack_of_room_for_shards(plan.after, known_bytes(st), st.measured.usage); !why.empty())
+      if (auto why = protocol::lack_of_room_for_shards(plan.after, known_bytes(st), st.measured.usage,
+                                                       st.env->shared->disks.own_state().reserve);
+          !why.empty())
         return tell(error_json(why));
     warn_of_absent(st, plan);
     auto shown = show(st, plan);

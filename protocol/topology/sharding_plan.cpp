@@ -3,6 +3,7 @@
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "base/tunable.hpp"
+#include "protocol/link/disk_level.hpp"
 #include "protocol/ring/copysets.hpp"
 #include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/topology_copies.hpp"
@@ -107,7 +108,7 @@ or_refused<topology_plan> plan_sharding(const ring& now, const shard_bucket& cha
 }
 
 std::string lack_of_room_for_shards(const ring& after, const bytes_by_vnode& bytes,
-                                    const std::map<node_id, node_usage>& usage) {
+                                    const std::map<node_id, node_usage>& usage, uint64_t reserve) {
   const auto& source = *after.find_bucket(after.sharding->source);
   const auto& target = *after.find_bucket(after.sharding->target);
   auto size = bytes.find(strong_vnodes(after, source).front());
@@ -118,12 +119,14 @@ std::string lack_of_room_for_shards(const ring& after, const bytes_by_vnode& byt
     for (auto node : owners_to_be(after, vnode))
       needs[node] += size->second / target.shards;
   for (auto [node, needed] : needs) {
-    needed += needed / 4; // Partitions differ in size, and compactions need room.
-    if (auto told = usage.find(node);
-        told != usage.end() && told->second.disk_free != 0 && told->second.disk_free < needed)
+    auto told = usage.find(node);
+    if (told == usage.end() || told->second.disk_free == 0)
+      continue;
+    needed += needed / 10; // Partitions differ in size.
+    if (auto room = bytes_until_low(told->second.disk_free, reserve, told->second.stored + needed); room < needed)
       return to_words(shard_bucket{source.name}) + ": " + after.find(node)->name + " needs about " +
-             bytes_in_words(needed) + " for its share of a second copy, and " + bytes_in_words(told->second.disk_free) +
-             " are free on its disk (allowed: after adding disk space or nodes, or deleting keys)";
+             bytes_in_words(needed) + " for its share of a second copy, and its disk has room for " +
+             bytes_in_words(room) + " (allowed: after adding disk space or nodes, or deleting keys)";
   }
   return {};
 }

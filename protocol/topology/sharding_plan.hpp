@@ -8,8 +8,9 @@ namespace crema::protocol {
 
 or_refused<topology_plan> plan_sharding(const ring& now, const shard_bucket& change, const planning& given);
 
-/// The refusal of a plan that begins a job, if a disk lacks the room for its share of the second copy. Otherwise empty.
+/// The refusal of a plan that begins a job, if its share of the second copy would leave a disk low. Otherwise empty.
+/// @param reserve of this node's disk, which stands for the others.
 std::string lack_of_room_for_shards(const ring& after, const bytes_by_vnode& bytes,
-                                    const std::map<node_id, node_usage>& usage);
+                                    const std::map<node_id, node_usage>& usage, uint64_t reserve);
 
 } // namespace crema::protocol

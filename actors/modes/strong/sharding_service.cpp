@@ -83,7 +83,7 @@ void sharding_service::go_on() {
     held_.wake(x);
     auto* source = x.partition->sharding();
     if (source == nullptr) {
-      x.primary()->copies().step(now);
+      x.primary()->copies().step();
       continue;
     }
     source->step(x.primary()->open().pages().has_garbage(), now, [&](partition_id shard, auto& batch) {

@@ -10,7 +10,7 @@ namespace {
 
 void add_record(copy_backlog::taken& to, std::string name, std::string record) {
   pause_point(record.size());
-  to.weight += copy_backlog::record_overhead + name.size() + record.size();
+  to.weight += copy_backlog::weight_of(name, record.size());
   to.batch.records.push_back({std::move(name), std::move(record)});
 }
 
@@ -18,14 +18,14 @@ void add_record(copy_backlog::taken& to, std::string name, std::string record) {
 
 size_t copy_backlog::add_written(const std::string& name, size_t record_bytes) {
   auto [x, is_new] = written_.try_emplace(name);
-  auto weight = record_overhead + name.size() + record_bytes;
+  auto weight = weight_of(name, record_bytes);
   written_weight_ += weight - std::exchange(x->second, weight);
   name_bytes_ += is_new ? name.size() : 0;
   return weight;
 }
 
 void copy_backlog::add_scanned(std::string key, size_t record_bytes) {
-  auto weight = record_overhead + key.size() + record_bytes;
+  auto weight = weight_of(key, record_bytes);
   scanned_weight_ += weight;
   scanned_.emplace_back(std::move(key), weight);
 }

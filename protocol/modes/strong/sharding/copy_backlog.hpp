@@ -19,6 +19,9 @@ class copy_backlog {
 public:
   /// The work for a record besides its bytes. Sizes that include it are called *weights*.
   static constexpr size_t record_overhead = 512;
+  static size_t weight_of(std::string_view name, size_t record_bytes) {
+    return record_overhead + name.size() + record_bytes;
+  }
   /// A batch ends at this weight of written records, and again at this weight of the others.
   static constexpr tunable<size_t> batch_weight_max{size_t{512} << 10, 1, 4000};
 

@@ -50,8 +50,13 @@ size_t copy_feed::on_entry(const log_entry& entry, page_round& pages) {
   std::vector<std::pair<const key_state*, bool>> heads; // True if the key had no tree or another one.
   for (const auto& x : entry.states) {
     pause_point();
-    if (is_page_name(x.key) || !is_tracked(x.key) || (x.object.empty() && planted(bug::removal_not_copied)))
+    if (is_page_name(x.key) || (x.object.empty() && planted(bug::removal_not_copied)))
       continue;
+    if (!is_tracked(x.key)) {
+      if (!x.object.empty() && replica_.store.read(x.key).empty())
+        created_ahead_ = std::min(created_ahead_ + copy_backlog::weight_of(x.key, x.object.size()), 2 * lead_max());
+      continue;
+    }
     auto& to = backlogs_[shard_of(x.key)];
     weight += to.add_written(x.key, x.object.size());
     auto tree = tree_in_record(x.object);
@@ -79,12 +84,17 @@ size_t copy_feed::on_entry(const log_entry& entry, page_round& pages) {
   return weight;
 }
 
+bool copy_feed::has_many_trees() const {
+  constexpr tunable<size_t> trees_max{100'000, 2, 20};
+  return shards_of_trees_.size() >= trees_max();
+}
+
 bool copy_feed::may_scan() const {
-  constexpr tunable<size_t> scanned_weight_max{size_t{4} << 20, 1, 4000}, trees_max{100'000, 2, 20};
+  constexpr tunable<size_t> scanned_weight_max{size_t{4} << 20, 1, 4000};
   size_t weight = 0;
   for (const auto& x : backlogs_)
     weight += x.scanned_weight();
-  return !has_scanned_all_ && weight < scanned_weight_max() && shards_of_trees_.size() < trees_max();
+  return !has_scanned_all_ && weight < scanned_weight_max() && !has_many_trees();
 }
 
 void copy_feed::scan(int64_t& credit, bool has_garbage) {
@@ -92,8 +102,8 @@ void copy_feed::scan(int64_t& credit, bool has_garbage) {
   auto has_more = false;
   replica_.store.scan(std::string{scanned_to_}, [&](std::string_view key, std::string_view record) {
     scanned_to_ = key;
-    weight += copy_backlog::record_overhead + key.size() + record.size();
-    credit -= static_cast<int64_t>(key.size() + record.size());
+    weight += copy_backlog::weight_of(key, record.size());
+    credit -= is_outrun() ? 0 : static_cast<int64_t>(key.size() + record.size());
     auto shard = shard_of(key);
     if (!record.empty())
       backlogs_[shard].add_scanned(scanned_to_, record.size());
@@ -102,9 +112,10 @@ void copy_feed::scan(int64_t& credit, bool has_garbage) {
       if (has_garbage)
         shards_of_trees_[tree] = shard;
     }
-    has_more = credit <= 0 || weight >= 2 * copy_backlog::batch_weight_max();
+    has_more = (credit <= 0 && !is_outrun()) || weight >= 2 * copy_backlog::batch_weight_max();
     return !has_more;
   });
+  created_ahead_ -= std::min(created_ahead_, weight / 2);
   has_scanned_all_ = !has_more;
 }
 

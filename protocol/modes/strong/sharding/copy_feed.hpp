@@ -26,7 +26,9 @@ public:
   bool has_scanned_all() const { return has_scanned_all_; }
   /// False at the end, and while the backlogs hold enough scanned keys.
   bool may_scan() const;
-  /// Scans some keys. @param credit the bytes that may be read. It is reduced by those that are.
+  /// True while clients create keys ahead of the scan faster than half of its pace, so that it might never end.
+  bool is_outrun() const { return !has_scanned_all_ && created_ahead_ > lead_max() && !has_many_trees(); }
+  /// Scans some keys. @param credit the bytes that may be read. It is reduced by those that are, unless is_outrun().
   void scan(int64_t& credit, bool has_garbage);
 
   copy_backlog& backlog(size_t shard) { return backlogs_[shard]; }
@@ -34,6 +36,9 @@ public:
   size_t memory_bytes() const;
 
 private:
+  static constexpr tunable<size_t> lead_max{size_t{1} << 20, 1000, 8000};
+
+  bool has_many_trees() const;
   size_t shard_of(std::string_view key) const;
   bool is_tracked(const std::string& key) const { return has_scanned_all_ || key <= scanned_to_; }
   bool is_new(const std::string& tree) const;
@@ -43,6 +48,7 @@ private:
   std::vector<copy_backlog> backlogs_;
   std::string scanned_to_;
   bool has_scanned_all_ = false;
+  size_t created_ahead_ = 0; // The weight of new keys beyond `scanned_to_`, less half of what was scanned since.
   /// The partitions of trees. An entry frees garbage without rewriting its head, so trees stay here while there is any.
   std::map<std::string, size_t> shards_of_trees_;
   uint64_t known_trees_; // replica_parts::tree_ids as of the last entry.

@@ -47,9 +47,7 @@ void copy_source::on_entry(const log_entry& entry, page_round& pages) {
   if (std::any_of(entry.states.begin(), entry.states.end(),
                   [](const key_state& x) { return x.key == flush_mark_name; }))
     return give_up(sharding_step::kind::restart, "the db was flushed");
-  auto weight = static_cast<int64_t>(feed_.on_entry(entry, pages));
-  copy_credit_ += weight; // So the scan also ends while clients add keys faster than the rate of copies.
-  write_credit_ -= weight;
+  write_credit_ -= static_cast<int64_t>(feed_.on_entry(entry, pages));
   if (feed_.memory_bytes() > backlog_memory_max())
     give_up(sharding_step::kind::restart, "too many keys have changed while the copy could not follow");
 }
@@ -94,11 +92,11 @@ bool copy_source::has_work(lease_instant now) const {
   for (size_t i = 0; i < shards_.size(); ++i)
     if (has_next_batch(i) || (shards_[i].in_flight && now >= shards_[i].resend_at))
       return true;
-  return copy_credit_ > 0 && feed_.may_scan();
+  return may_scan();
 }
 
 void copy_source::step(bool has_garbage, lease_instant now, const send_fn& send) {
-  if (copy_credit_ > 0 && feed_.may_scan())
+  if (may_scan())
     feed_.scan(copy_credit_, has_garbage);
   size_t weight = 0;
   for (auto left = shards_.size(); left > 0 && weight < 4 * copy_backlog::batch_weight_max(); --left)
@@ -129,20 +127,21 @@ void copy_source::pace(lease_instant now) {
   auto rate = static_cast<double>(replica_.settings.copy_bytes_per_s);
   auto earned = static_cast<int64_t>(rate * std::chrono::duration<double>{now - credited_at_}.count());
   credited_at_ = earned > 0 ? now : credited_at_;
-  copy_credit_ =
-      std::min(copy_credit_ + earned, static_cast<int64_t>(rate / 4 + 1) + static_cast<int64_t>(short_backlog_max()));
+  copy_credit_ = std::min(copy_credit_ + earned, static_cast<int64_t>(rate / 4) + 1);
 
   size_t backlog = 0;
-  auto is_draining = false;
+  auto is_draining = false, has_silent = false;
   for (size_t i = 0; i < shards_.size(); ++i)
     if (const auto& x = shards_[i]; !x.in_flight || now < x.first_sent + answer_patience()) {
       backlog += feed_.backlog(i).written_weight();
       is_draining = is_draining || x.in_flight || has_next_batch(i);
+    } else {
+      has_silent = true;
     }
-  auto is_long = backlog > short_backlog_max() && is_draining && is_active();
+  auto is_long = backlog > short_backlog_max() && is_draining;
   auto credit_max = static_cast<int64_t>(short_backlog_max());
   write_credit_ = is_long ? std::clamp(write_credit_, -credit_max, credit_max) : 0;
-  slows_writers_ = is_long && write_credit_ <= 0;
+  slows_writers_ = is_active() && ((is_long && write_credit_ <= 0) || (feed_.is_outrun() && !has_silent));
 }
 
 // -- The fence --

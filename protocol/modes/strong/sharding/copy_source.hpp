@@ -60,6 +60,7 @@ private:
   };
 
   bool is_active() const { return !order_.paused && !given_up_; }
+  bool may_scan() const { return (copy_credit_ > 0 || feed_.is_outrun()) && feed_.may_scan(); }
   bool has_next_batch(size_t shard) const;
   size_t send_batch(size_t shard, lease_instant now, const send_fn& send);
   void pace(lease_instant now);

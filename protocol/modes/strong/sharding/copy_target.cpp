@@ -6,6 +6,8 @@
 #include "protocol/modes/strong/records.hpp"
 #include "protocol/planted.hpp"
 
+#include <algorithm>
+
 namespace crema::protocol::strong {
 
 void copy_target::on_batch(copy_batch x) {
@@ -24,15 +26,24 @@ bool copy_target::has_work() const {
          lack_of_copies(replica_.place).empty();
 }
 
-void copy_target::step(lease_instant now) {
+/// The copy ends before a disk is so full that clients are refused.
+bool copy_target::has_room_for(const copy_batch& batch) const {
+  const auto* disks = replica_.settings.disks;
+  const auto& owners = replica_.place.roles.in_sync;
+  uint64_t bytes = 0;
+  for (const auto& x : batch.records)
+    bytes += x.object.size();
+  return disks == nullptr || std::all_of(owners.begin(), owners.end(), [&](node_id node) {
+           return disks->level_of(node) == disk_level::ample && disks->fits(node, bytes);
+         });
+}
+
+void copy_target::step() {
   if (!drop_trees())
     return;
   auto batch = *std::exchange(batch_, std::nullopt);
   answer_ = {{}, batch.number};
-  uint64_t bytes = 0;
-  for (const auto& x : batch.records)
-    bytes += x.object.size();
-  if (auto disks = leader_.full_disks(now); disks.space() != commands::free_space::enough || !disks.claim(bytes))
+  if (!has_room_for(batch))
     return;
   for (const auto& x : batch.records)
     apply(x);

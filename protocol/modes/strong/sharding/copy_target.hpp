@@ -19,13 +19,14 @@ public:
   void on_batch(copy_batch x);
   bool has_work() const;
   /// Adds the batch, or a part of its drops, to the open entry. @pre has_work(), and the store has written everything.
-  void step(lease_instant now);
+  void step();
   /// Its `from` is not set.
   std::optional<copy_answer> take_answer();
 
 private:
   /// @returns false if pages are left for another step.
   bool drop_trees();
+  bool has_room_for(const copy_batch& batch) const;
   void apply(const key_state& x);
 
   replica_parts& replica_;

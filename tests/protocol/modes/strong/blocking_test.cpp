@@ -28,6 +28,7 @@ struct test_poller final : blocked_clients::outbox {
     sent_to.push_back(what.to.partition);
   }
   bool has_left(uint64_t client) override { return left.count(client) > 0; }
+  vnode_id place_of(vnode_id home, std::string_view /*key*/) override { return successor.value_or(home); }
   void blocked(uint64_t /*client*/) override {}
   void end(uint64_t client, result<reply> outcome) override {
     EXPECT_TRUE(ended.emplace(client, outcome ? text_of(*outcome) : outcome.error().text).second);
@@ -38,6 +39,7 @@ struct test_poller final : blocked_clients::outbox {
   std::vector<std::string> losses;
   std::deque<std::pair<uint32_t, request>> unsent;
   std::vector<partition_id> sent_to;
+  std::optional<vnode_id> successor;
   std::set<uint64_t> left;
   std::map<uint64_t, std::string> ended;
   bool is_cut_off = false; // Its requests do not arrive.
@@ -74,6 +76,35 @@ TEST(BlockedAcrossPartitions, ClientsThatTimeOutTogetherAreCancelledTogether) {
   EXPECT_EQ(x.ended.size(), 10U);
   ASSERT_EQ(x.unsent.size(), 2U);
   EXPECT_EQ(decode_wait_order(x.unsent[1].second).value().more_clients.size(), 9U);
+}
+
+TEST(BlockedAcrossBuckets, AClientMovesToTheSuccessorWithItsTicketAndDeadline) {
+  test_poller x{1};
+  wait_registration registered{5, 2000, "old", {"xread", "block", "2000", "streams", "s", "7-1"}};
+  x.clients.run(7, {0, 1}, {"xread", "block", "2000", "streams", "s", "$"}, {});
+  x.clients.on_reply(x.unsent.at(0).first, encode(registered.to_reply()), {});
+  x.clients.on_reply(x.unsent.at(1).first, fail(errc::moved, "sharded"), 1s);
+  EXPECT_EQ(x.sent, 2U); // The gateway does not know the successor yet.
+  x.successor = {1024, 3};
+  x.clients.on_time(x.clients.next_due().value());
+  EXPECT_EQ(x.sent_to.at(2), 3U);
+  EXPECT_EQ(decode_wait_order(x.unsent.at(2).second).value().ticket.order, 5U);
+  EXPECT_EQ(x.unsent.at(2).second.commands.back(), registered.command);
+  x.clients.on_reply(x.unsent.at(2).first, encode(registered.to_reply()), 1100ms);
+  x.clients.on_time(2s);
+  EXPECT_EQ(x.ended.at(7), "nil");
+}
+
+TEST(BlockedAcrossBuckets, PushBacksMoveToTheSuccessorInTheirOrder) {
+  test_poller x{1};
+  x.clients.put_back({0, 1}, {"lpush", "q", "first"}, {});
+  x.clients.put_back({0, 1}, {"lpush", "q", "second"}, {});
+  x.successor = {1024, 3};
+  x.clients.on_reply(x.unsent.at(0).first, fail(errc::moved, "sharded"), {});
+  EXPECT_EQ(x.sent_to.at(1), 3U);
+  EXPECT_EQ(x.unsent.at(1).second.commands.at(1).back(), "first");
+  EXPECT_EQ(x.unsent.at(1).second.commands.at(2).back(), "second");
+  EXPECT_TRUE(x.losses.empty());
 }
 
 class BlockedClients : public testing::Test, protected lone_primary {

@@ -1,0 +1,152 @@
+#include "protocol/topology/sharding_job.hpp"
+
+#include "protocol/sizes/uneven_load.hpp"
+#include "protocol/topology/sharding_plan.hpp"
+#include "protocol/topology/topology_roles.hpp"
+#include "tests/protocol/topology_life.hpp"
+
+namespace crema::protocol::sharding_job_test {
+namespace {
+
+using step_kind = sharding_step::kind;
+
+/// Five members that have joined one by one, with sixteen dbs of one partition each.
+class ShardingJob : public testing::Test {
+protected:
+  ShardingJob() {
+    for (uint16_t db = 0; db < 16; ++db) {
+      auto& b = now.buckets.emplace_back();
+      b.name = "db" + std::to_string(db);
+      b.id = b.db = db;
+      b.mode = bucket_mode::strong;
+      b.in_one_partition = true;
+    }
+    change(join_node{node_named(20)});
+    change(join_node{node_named(21)});
+    enter(deal_roles(now).value());
+  }
+
+  void enter(const ring& next) {
+    EXPECT_TRUE(decode_ring(encode_ring(next)) == next);
+    now = next;
+  }
+
+  void change(const topology_change& what) {
+    enter(allowed(plan_topology(now, {what}, {})).after);
+    if (now.joint())
+      enter(allowed(settle_change(allowed(complete_change(now)))));
+  }
+
+  void begin(const std::string& db = "0") {
+    change(shard_bucket{db});
+    enter(deal_roles(now).value());
+  }
+
+  void take(step_kind what) { enter(take_sharding_step(now, {what, 0, "why"}).value()); }
+
+  void fail_over(bucket_id id) {
+    auto [vnode, roles] = *now.roles.lower_bound({id, 0});
+    enter(with_roles(now, {{vnode, strong::roles_without_primary(roles, roles.in_sync).value()}}).value());
+  }
+
+  /// The difference between the members with the most and the fewest copies of the first 32 partitions.
+  size_t unevenness() const {
+    auto counts = owned({now.owners.begin(), now.owners.begin() + 32}, 3);
+    std::set<size_t> all;
+    for (const auto& m : now.members)
+      all.insert(counts[m.id]);
+    return *all.rbegin() - *all.begin();
+  }
+
+  ring now = first_ring(members(3), 3, 256);
+};
+
+TEST_F(ShardingJob, TheSwitchKeepsNameNumberAndTheLatestSettings) {
+  begin();
+  EXPECT_EQ(now.buckets.size(), 16U);
+  EXPECT_FALSE(now.is_readable_by(first_with_sharding_jobs - 1));
+  set_bucket budget{"db0", {}};
+  budget.settings.maxmemory = 1000;
+  change(budget);
+  EXPECT_EQ(now.hidden.at(0).durability, durability::fsync);
+  take(step_kind::switch_over);
+  const auto& db = *now.successor_of(0);
+  EXPECT_TRUE(db.name == "db0" && db.db == 0 && db.maxmemory == 1000 && db.durability == durability::interval);
+  EXPECT_TRUE(db.is_sharded() && db.ordered_pipelines);
+  EXPECT_EQ(strong_vnodes(now, db).size(), 32U);
+  fail_over(0);
+  EXPECT_NE(why_refused(cancel_change(now)), "");
+  take(step_kind::drop_source);
+  EXPECT_EQ(now.roles.size(), 15U + 32U);
+  EXPECT_NE(now.successor_of(0), nullptr);
+}
+
+TEST_F(ShardingJob, BeginsAgainWithAnotherPrimaryOfTheSourceOnly) {
+  begin();
+  auto first = *now.sharding;
+  fail_over(first.target);
+  fail_over(1);
+  EXPECT_EQ(now.sharding->target, first.target);
+  fail_over(0);
+  EXPECT_EQ(now.sharding->id, first.id);
+  EXPECT_EQ(now.find_bucket(first.target), nullptr);
+  EXPECT_EQ(now.roles.size(), 16U);
+  EXPECT_EQ(now.hidden.size(), 1U);
+}
+
+TEST_F(ShardingJob, DoesNotSwitchWhilePausedOrFailedAndLeavesNothingWhenItEndsEarly) {
+  begin();
+  take(step_kind::fail);
+  EXPECT_TRUE(now.sharding->paused && now.sharding->has_failed);
+  EXPECT_FALSE(take_sharding_step(now, {step_kind::switch_over, 0}));
+  enter(allowed(pause_change(now, false)));
+  EXPECT_FALSE(now.sharding->has_failed);
+  enter(allowed(cancel_change(now)));
+  EXPECT_FALSE(now.uses_sharding_jobs());
+  begin();
+  change(drop_bucket{"db0"});
+  EXPECT_FALSE(now.uses_sharding_jobs() || now.sharding);
+}
+
+TEST_F(ShardingJob, SpreadsItsPartitionsWithoutMovingOtherDbsAndKeepsThemSpread) {
+  auto before = now;
+  begin();
+  for (auto p : partitions_in_use(before))
+    EXPECT_EQ(now.owners[p], before.owners[p]);
+  EXPECT_LE(unevenness(), 3U);
+  take(step_kind::switch_over);
+  for (uint32_t node = 30; node < 35; ++node) {
+    change(join_node{node_named(node)});
+    EXPECT_LE(unevenness(), 1U);
+  }
+}
+
+TEST_F(ShardingJob, IsRefusedWithTheReason) {
+  auto why = [this](const std::vector<topology_change>& changes) {
+    return why_refused(plan_topology(now, changes, {}));
+  };
+  EXPECT_NE(why({shard_bucket{"16"}}).find("no such bucket"), std::string::npos);
+  EXPECT_NE(why({shard_bucket{"0"}, rebalance{}}).find("cannot be combined"), std::string::npos);
+  begin();
+  EXPECT_NE(why({shard_bucket{"1"}}).find("db0 is being sharded"), std::string::npos);
+  bytes_by_vnode bytes{{strong_vnodes(now, now.buckets[0]).front(), 32'000'000}};
+  EXPECT_EQ(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, 1'000'000), "");
+  EXPECT_NE(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, 6'000'000).find("needs about"),
+            std::string::npos);
+  take(step_kind::switch_over);
+  EXPECT_NE(why({shard_bucket{"0"}}).find("sharded already"), std::string::npos);
+}
+
+TEST_F(ShardingJob, IsSuggestedForADbThatFillsItsOwners) {
+  auto notes_for = [this](uint64_t bytes) {
+    auto [vnode, roles] = *now.roles.begin();
+    std::map<uint32_t, size_report> reports;
+    reports[to_index(roles.primary)].vnodes.push_back({vnode, 1, bytes});
+    return uneven_data(now, combine_reports(now, reports));
+  };
+  EXPECT_TRUE(notes_for(1'000'000).empty());
+  EXPECT_NE(notes_for(100'000'000).at(0).find("`crema ctl bucket shard 0`"), std::string::npos);
+}
+
+} // namespace
+} // namespace crema::protocol::sharding_job_test
