@@ -17,8 +17,7 @@ public:
       : fault(scene), kinds_(std::move(kinds)), run_time_(run_time) {}
 
   void begin() override {
-    s_.after_unless_over(sim_time{s_.random.below(static_cast<uint64_t>(run_time_.count()) * 2 / 3)},
-                         [this] { act(); });
+    s_.after_unless_over(sim_time{s_.random.below(static_cast<uint64_t>(run_time_.count()) / 2)}, [this] { act(); });
   }
 
   void strike() override {
@@ -76,7 +75,7 @@ private:
       return;
     if (kinds_.empty())
       probe();
-    if (ring.sharding && !ring.joint() && s_.random.one_in(25))
+    if (ring.sharding && !ring.joint() && s_.random.one_in(50))
       order(s_.random.one_in(2) ? order_kind::cancel : order_kind::pause);
     else if (s_.random.one_in(3))
       drive();
