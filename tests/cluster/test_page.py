@@ -2,6 +2,7 @@
 
 import browser
 from harness import SLOWNESS, ClusterCase, wait_until
+from imports import checked, strong
 from serve import Served
 from test_self_repair import break_database
 from test_sizes import fill_megabyte, http_address
@@ -19,6 +20,19 @@ class Page(ClusterCase):
         self.addCleanup(opened.stop)
         opened.open(address or f"http://127.0.0.1:{node.entry['http_port']}/")
         return opened
+
+    def test_shows_the_sharding_of_a_bucket(self):
+        node = self.cluster(1, buckets=[strong(0)], sync={"mb_per_s_max": 1})["n1"]
+        page = self.open(node)
+        with node.client() as client:
+            checked(client, [("SET", i, self.random.randbytes(10_000)) for i in range(300)])
+        self.assertEqual([node.ctl("bucket", "shard", 0, "--yes").returncode, node.ctl("pause").returncode], [0, 0])
+        page.wait_text("#findings", "The sharding of bucket db0 is paused")
+        self.assertIn("shard bucket db0 into 32 partitions", page.text("#sharding"))
+        self.assertTrue(page.run("return document.getElementById('change').hidden"))
+        node.ctl("resume")
+        page.wait_text("#buckets", "sharded")
+        self.assertEqual(page.console(), [])
 
     def test_shows_members_and_keys_and_notices_a_killed_node(self):
         cluster = self.cluster(each=[{"zone": zone} for zone in ("east", "north", "west")])
