@@ -169,12 +169,21 @@ std::string objection_to_job(uint64_t wanted, const nlohmann::json& topology) {
 
 /// @param word CANCEL, PAUSE or RESUME. @param meaning describes the outcome, given the topology before the order.
 int change_job(const ctl_options& options, const char* word, std::string (*meaning)(const nlohmann::json&)) {
-  auto now = topology_order_at(options, {"SHOW"});
-  if (!now)
-    return exit_failure;
-  if (auto why = options.job ? objection_to_job(*options.job, now->tree) : ""; !why.empty())
-    return failed(harmless(why));
-  return show_epoch(options, topology_order_at(options, {word}), meaning(now->tree));
+  constexpr std::chrono::milliseconds between{100};
+  constexpr std::chrono::seconds patience{10};
+  for (auto end = std::chrono::steady_clock::now() + patience;; std::this_thread::sleep_for(between)) {
+    auto now = topology_order_at(options, {"SHOW"});
+    if (!now)
+      return exit_failure;
+    auto why = options.job ? objection_to_job(*options.job, now->tree) : "";
+    if (!why.empty())
+      return failed(harmless(why));
+    if (auto told = ask_at(options.where, {"KV.TOPOLOGY", word}, why, commit_timeout))
+      return show_epoch(options, told, meaning(now->tree));
+    // A job makes epochs of its own, for example when primaries move.
+    if (why.find("another change ") == std::string::npos || std::chrono::steady_clock::now() > end)
+      return failed(harmless(why));
+  }
 }
 
 int cancel(const ctl_options& options) {
