@@ -65,18 +65,17 @@ class Job(ShardingCase):
         self.add_ballast(node, 30)
 
         def leave_free(megabytes):
+            """Is repeated while a test waits, because the node deletes files in the background."""
             disk.resize(shutil.disk_usage(disk.path).used // 2**20 + megabytes)
 
-        def wait_for_answer(text):
-            wait_until(lambda: text in node.ctl("bucket", "shard", 0, "--json").stderr, SOON, f"the answer is {text!r}")
+        def wait_for_answer(megabytes, text):
+            wait_until(lambda: leave_free(megabytes) or text in node.ctl("bucket", "shard", 0, "--json").stderr, SOON, text)
 
-        leave_free(20)
-        wait_for_answer("free on its disk")
-        leave_free(200)
-        wait_for_answer("pass --yes")
+        wait_for_answer(20, "n1 needs about")
+        wait_for_answer(200, "pass --yes")
         waiter = self.begin(node, "bucket", "shard", 0, "--yes", "--wait")
         wait_until(lambda: topology(node)["sharding"], SOON, "the job begins")
-        leave_free(12)
+        wait_until(lambda: leave_free(12) or waiter.poll() is not None, SOON, "the job stops")
         self.check_ends(waiter, 1, "has stopped: a disk has no room")
         self.assertRegex(self.ctl(node, "jobs"), r"failed\): shard bucket db0\n.*\na disk has no room")
         leave_free(200)
