@@ -4,6 +4,7 @@
 #include "base/tunable.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sync/vnode_turns.hpp"
+#include "storage/keys.hpp"
 
 #include <fmt/format.h>
 
@@ -113,6 +114,7 @@ void vnode_table::drop_for_good(vnode_id id, uint64_t counter) {
   if (!planted(bug::dropped_kept))
     commit_.batch().drop_vnode(id);
   commit_.batch().drop_vnode(other_place(id));
+  commit_.batch().drop_objects(storage::place_of_pages(id)); // The bucket may have been a strong one.
   commit_.batch().save_record(id, protocol::encode(record));
 }
 
