@@ -125,8 +125,10 @@ bool key_scan::has_result() const {
 bool key_scan::done() const { return awaited_ == 0 && has_result() && (failed || !snapshots_.has_open()); }
 
 void key_scan::follow(const std::vector<protocol::bucket>& buckets, uint32_t partitions) {
-  if (!failed || failed->why != errc::moved || cut_.has_given_keys)
+  if (!failed || failed->why != errc::moved)
     return;
+  if (cut_.has_given_keys) // One partition lists its keys in order.
+    given_until_ = unfinished.front().after;
   failed.reset(); // If the gateway does not know the successor yet, the round is repeated.
   for (auto& x : std::exchange(unfinished, {})) {
     const auto* next = protocol::successor_among(buckets, x.where.bucket);
@@ -222,7 +224,7 @@ std::vector<key_query> key_scan::page_queries() {
     query.what = query_kind(unfinished[i]);
     query.bucket = unfinished[i].where.bucket;
     query.partition = unfinished[i].where.partition;
-    query.after = std::max(unfinished[i].after, range_.after);
+    query.after = std::max({unfinished[i].after, range_.after, given_until_});
     query.until = range_.until;
     query.scope = scope;
     query.type = type;

@@ -57,8 +57,8 @@ public:
   /// Takes the answer to the query with this index, as reply_of() makes it. @returns true if it has ended the round.
   bool take(size_t index, client_reply&& page);
   bool done() const;
-  /// Call it after each round. If the round has failed because a bucket was sharded, and no keys have been handed out,
-  /// the call begins again in the successor.
+  /// Call it after each round. If the round has failed because a bucket was sharded, the call begins again in the
+  /// successor, behind the keys that have been handed out.
   void follow(const std::vector<protocol::bucket>& buckets, uint32_t partitions);
   /// Hands out the keys that were found so far. The call cannot begin again afterwards.
   std::vector<std::string> take_found();
@@ -131,6 +131,7 @@ private:
   bool is_sharded_;
   bucket_id bucket_;
   std::optional<partition_id> former_partition_; // The one partition that the bucket had before it was sharded.
+  std::string given_until_;                      // The last key that was handed out of that partition.
   bool may_be_former_cursor_ = false;
   bool wants_size_ = false; // The next round counts the keys of the first partition.
   cut_state cut_;

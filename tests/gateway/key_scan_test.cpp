@@ -92,6 +92,56 @@ TEST_F(KeyScan, SeesAKeyThatMovesBetweenPartitionsOnce) {
   }
 }
 
+protocol::bucket whole_db() {
+  protocol::bucket b;
+  b.name = "db0";
+  b.mode = protocol::mode_named("strong").value();
+  b.in_one_partition = true;
+  return b;
+}
+
+protocol::bucket successor_of_db(uint32_t shards) {
+  auto b = whole_db();
+  b.id = 1024;
+  b.in_one_partition = false;
+  b.predecessor = 0;
+  b.shards = shards;
+  return b;
+}
+
+TEST_F(KeyScan, BeginsAgainInTheSuccessorBehindTheKeysThatItHasHandedOut) {
+  keys_[0] = {"b", "d"};
+  keys_[7] = {"a", "c"};
+  key_scan scan{whole_db(), partitions, kind::scan};
+  ASSERT_EQ(scan.begin_round().size(), 1U);
+  key_page first, moved;
+  first.keys = {"a", "b"};
+  first.until = "b";
+  first.end = false;
+  scan.take(0, reply_of(std::move(first)));
+  EXPECT_EQ(scan.take_found().size(), 2U);
+  ASSERT_EQ(scan.begin_round().size(), 1U);
+  moved.status = errc::moved;
+  scan.take(0, reply_of(std::move(moved)));
+  scan.follow({successor_of_db(8)}, partitions);
+  run(scan);
+  EXPECT_EQ(scan.found, (std::vector<std::string>{"d", "c"}));
+}
+
+TEST_F(KeyScan, TakesACursorOfThePredecessorForTheBeginning) {
+  auto former = whole_db().partition_of({}, partitions);
+  auto first_partition = [former](uint32_t shards, const std::string& known_place) {
+    key_scan scan{successor_of_db(shards), partitions, kind::scan};
+    EXPECT_TRUE(scan.start_at(uint64_t{former} << 39 | 1));
+    scan.resume({known_place, {}});
+    return scan.unfinished.front().where.partition;
+  };
+  ASSERT_GE(former, 2U);
+  EXPECT_EQ(first_partition(2, ""), 0U);
+  EXPECT_EQ(first_partition(partitions, ""), 0U);
+  EXPECT_EQ(first_partition(partitions, "key"), former);
+}
+
 TEST_F(KeyScan, OpensOnlyTheSnapshotsThatACallNeeds) {
   fill("k", 6400);
   for (auto [count, opened] : {std::pair{10U, 0U}, {150U, 3U}}) {
