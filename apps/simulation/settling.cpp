@@ -1,5 +1,6 @@
 #include "apps/simulation/settling.hpp"
 
+#include "apps/simulation/checkers/stored_pages.hpp"
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/checkers/time_watch.hpp"
 #include "protocol/link/disk_pace.hpp"
@@ -22,6 +23,14 @@ constexpr seconds clean_time{10};    ///< In which what is of no more use then g
 constexpr seconds change_time{120};  ///< In which changes of the members end that were begun before.
 constexpr seconds rest_time{900};    ///< In which a cluster without faults stops making epochs.
 
+/// The keys and pages of the bucket that is being sharded. SIZE_MAX if there is none.
+size_t records_to_shard(const world& w) {
+  const auto& ring = w.newest_ring();
+  auto source = ring.sharding ? ring.roles.lower_bound({ring.sharding->source, 0}) : ring.roles.end();
+  auto node = source != ring.roles.end() ? w.index_of(source->second.primary) : w.nodes();
+  return node < w.nodes() && w.running(node) ? records_of_replica(*w.store(node), source->first).size() : SIZE_MAX;
+}
+
 } // namespace
 
 void settling::begin() {
@@ -40,10 +49,15 @@ void settling::watch_calm() {
 bool settling::changes_end() {
   auto begun = world_.now();
   auto late = until_times_have_passed(); // Until then, nodes refuse pages with timestamps from the future.
-  for (;;) {
+  for (auto fewest_records = SIZE_MAX;;) {
     auto waits_for = faults_.settle();
     if (waits_for.empty())
       return true;
+    // A sharding waits for the pages of deleted collections, and a drawn limit may free only one per tick.
+    if (auto records = records_to_shard(world_); records < fewest_records) {
+      fewest_records = records;
+      begun = world_.now();
+    }
     if (world_.now() - begun > change_time + late) {
       world_.report(
           {"changes end",

@@ -13,6 +13,7 @@
 #include "apps/simulation/faults/damage.hpp"
 #include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/faults/sharded_drills.hpp"
+#include "apps/simulation/faults/switch_drill.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/settling.hpp"
 #include "apps/simulation/sites/site_drills.hpp"
@@ -62,6 +63,9 @@ public:
       faults_.begin_without(options_.seed / 8 % options_.nodes);
     if (!advance(seconds{3}))
       return;
+    if (options_.seed % 16 == 2 && options_.faults.count(fault_kind::holdup) > 0 && !options_.sites &&
+        find_bucket(world_.cluster(), split_bucket) != nullptr)
+      run_switch_drill(world_, options_.seed / 16);
     clients_.start();
     crdt_clients_.start();
     strong_clients_.start();
