@@ -300,6 +300,8 @@ void request_scheduler::release_attempts(held_partition& x) {
     waiting_.release(id, wait_reason::lock);
   for (auto id : x.primary()->home().take_released())
     waiting_.release(id, wait_reason::attempt);
+  for (auto id : x.primary()->take_released_moves())
+    waiting_.release(id, wait_reason::move);
 }
 
 void request_scheduler::on_transaction(held_partition& x, const protocol::strong::log_message& m) {

@@ -92,6 +92,7 @@ void scheduler_answers::refuse_overdue(const waiting_request& x, lease_instant n
          : x.reason == wait_reason::record       ? "its disk is slow"
          : x.reason == wait_reason::lease        ? "the owners that are in sync have answered too slowly"
          : x.reason == wait_reason::attempt      ? "other partitions have answered too slowly"
+         : x.reason == wait_reason::move         ? "it is copying a renamed collection to shard the bucket"
          : primary.holds_writes()                ? "it is evicting keys"
          : x.reason == wait_reason::older_client ? "older blocked clients are still being served"
                                                  : "it is busy with a slow script or command");

@@ -27,6 +27,7 @@ enum class wait_reason : uint8_t {
   eviction,       ///< It adds data, and the partition is too far above its budget.
   lock,           ///< A request across partitions has locked one of its keys.
   attempt,        ///< It crosses partitions, and waits for their locks, records or votes.
+  move,           ///< It renames a collection, and a sharding job is still copying one that was renamed before.
 };
 
 struct answer {

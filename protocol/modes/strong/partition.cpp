@@ -72,6 +72,7 @@ void partition::follow_sharding(lease_instant now) {
   if (copy_source_)
     copy_source_->advance(primary_->facts_for_copy(), now);
   parts_.is_held = copy_source_ && copy_source_->holds_requests();
+  parts_.holds_moves = copy_source_ && copy_source_->holds_moves();
   primary_->leader().withhold_permits(copy_source_ ? copy_source_->withholds_permits()
                                                    : stage() == bucket_stage::retired);
 }

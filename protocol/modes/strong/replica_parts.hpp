@@ -171,6 +171,7 @@ struct replica_parts {
   uint64_t check_round = 0;
   uint64_t newest_copy_batch = 0; ///< See copy_target.hpp.
   bool is_held = false;           ///< See copy_source::holds_requests().
+  bool holds_moves = false;       ///< See copy_source::holds_moves().
   bool is_damaged = false;        ///< It has lost a vote as the primary, and takes a copy from the next one.
   expiry_ms last_expired = 0;     ///< In a sharded bucket, no request has carried out a later deadline.
 };

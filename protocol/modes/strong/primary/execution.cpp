@@ -7,6 +7,7 @@
 #include "protocol/modes/strong/expiry/field_expiry.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
+#include "protocol/modes/strong/transactions/tree_placement.hpp"
 
 #include <utility>
 
@@ -38,6 +39,19 @@ constexpr const char* full_owner_in_sync = "an owner whose disk is full is still
 /// A full disk takes popped elements back.
 bool needs_disk_room(const request& x) { return !internal::begins_with(x, internal::name::put_back); }
 
+/// True if the pages of a collection pass from one key to another.
+bool moves_tree(const key_changes& changes, const open_entry& before) {
+  std::map<std::string, std::string_view> keys_by_tree;
+  for (const auto& change : changes)
+    if (auto head = head_with_tree(before.read(change.first)))
+      keys_by_tree[head->numbers.tree_id] = change.first;
+  return std::any_of(changes.begin(), changes.end(), [&](const auto& change) {
+    auto head = head_with_tree(change.second);
+    auto found = head ? keys_by_tree.find(head->numbers.tree_id) : keys_by_tree.end();
+    return found != keys_by_tree.end() && found->second != change.first;
+  });
+}
+
 } // namespace
 
 execution::outcome execution::run(const request& x, const full_owners& full, bool is_over_budget, bool was_blocked) {
@@ -50,6 +64,8 @@ execution::outcome execution::run(const request& x, const full_owners& full, boo
   auto changes = evaluate(x, full, keys, done);
   if (!changes)
     return done;
+  if (all_.replica.holds_moves && moves_tree(*changes, all_.open))
+    throw move_is_held{};
   auto replaced = keys.is_flushed() ? partition_counts{} : replaced_by(*changes);
   budget_.close();
   // Pages that are only rewritten claim nothing, so that deletes and pops do not compete with new data.

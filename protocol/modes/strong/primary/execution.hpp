@@ -30,6 +30,9 @@ public:
   };
   static constexpr tunable<size_t> changed_bytes_max{size_t{128} << 20, 100, 600, limit_kind::overload};
 
+  /// run() throws it, and has changed nothing. See wait_reason::move.
+  struct move_is_held {};
+
   struct outcome {
     reply told;
     bool changed = false;

@@ -33,6 +33,9 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
   } catch (const lock_conflict& conflict) {
     participant_.add_waiter(x.id, conflict.needs, wall);
     return wait_reason::lock;
+  } catch (const execution::move_is_held&) {
+    held_moves_.insert(x.id);
+    return wait_reason::move;
   }
 }
 

@@ -57,6 +57,10 @@ public:
   }
   /// The requests that need not wait for an older client any more.
   std::vector<request_id> take_released() { return keys_.waits.take_released(); }
+  /// The requests that need not wait for wait_reason::move any more.
+  std::set<request_id> take_released_moves() {
+    return replica_.holds_moves ? std::set<request_id>{} : std::exchange(held_moves_, {});
+  }
   /// The waiting requests that the last try_run() has run in the same group, each with the sender that is answered.
   /// The caller has to drop those copies before it refuses or runs any request.
   std::vector<std::pair<request_id, asker>> take_served() { return std::exchange(served_, {}); }
@@ -180,6 +184,7 @@ private:
   commit_driver driver_{keys_, participant_, outbox_};
   home_attempts home_{keys_, driver_};
   copy_target copies_{replica_, leader_, keys_.open};
+  std::set<request_id> held_moves_;
   std::optional<lease_instant> retired_since_;
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;

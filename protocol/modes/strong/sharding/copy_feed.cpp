@@ -29,22 +29,6 @@ bool copy_feed::is_new(const std::string& tree) const {
   return in.varint() == replica_.place.roles.term && in.varint() > known_trees_;
 }
 
-/// A small tree counts as written, so that a client that keeps renaming it cannot put off the switch.
-size_t copy_feed::add_moved_tree(const key_state& head) {
-  constexpr tunable<uint64_t> small_pages_max{64, 0, 6};
-  constexpr size_t page_bytes = 2048;
-  auto& to = backlogs_[shard_of(head.key)];
-  auto tree = tree_in_record(head.object);
-  auto end = end_of_pages(head.object);
-  size_t weight = 0;
-  if (end > small_pages_max())
-    to.add_tree(tree, end);
-  else
-    for (uint64_t page = 0; page < end; ++page)
-      weight += to.add_written(full_page_name(commands::page_name(tree, page)), page_bytes);
-  return weight;
-}
-
 size_t copy_feed::on_entry(const log_entry& entry, page_round& pages) {
   size_t weight = 0;
   std::vector<std::pair<const key_state*, bool>> heads; // True if the key had no tree or another one.
@@ -63,16 +47,17 @@ size_t copy_feed::on_entry(const log_entry& entry, page_round& pages) {
     auto old = pages.may_have_pages(x.key) ? tree_in_record(replica_.store.read(x.key)) : "";
     if (!old.empty() && old != tree) {
       shards_of_trees_.erase(old);
-      if (!planted(bug::renamed_tree_stays))
-        to.drop_tree(old);
+      if (!planted(bug::renamed_tree_stays) && to.drop_tree(old))
+        has_lost_move_ = true;
     }
     if (!tree.empty())
       heads.emplace_back(&x, old != tree);
   }
   for (auto [head, is_other_tree] : heads) { // After all drops, because a renamed collection keeps its tree.
     auto tree = tree_in_record(head->object);
-    shards_of_trees_[tree] = shard_of(head->key);
-    weight += is_other_tree && !is_new(tree) ? add_moved_tree(*head) : 0;
+    auto shard = shards_of_trees_[tree] = shard_of(head->key);
+    if (is_other_tree && !is_new(tree))
+      backlogs_[shard].add_moved_tree(tree, end_of_pages(head->object));
   }
   for (const auto& x : entry.states)
     if (auto found = is_page_name(x.key) ? shards_of_trees_.find(tree_of_page(x.key)) : shards_of_trees_.end();

@@ -31,6 +31,9 @@ public:
   /// Scans some keys. @param credit the bytes that may be read. It is reduced by those that are, unless is_outrun().
   void scan(int64_t& credit, bool has_garbage);
 
+  /// True once a renamed collection has been renamed again, or deleted, before it was copied.
+  bool has_lost_move() const { return has_lost_move_; }
+
   copy_backlog& backlog(size_t shard) { return backlogs_[shard]; }
   const copy_backlog& backlog(size_t shard) const { return backlogs_[shard]; }
   size_t memory_bytes() const;
@@ -42,12 +45,11 @@ private:
   size_t shard_of(std::string_view key) const;
   bool is_tracked(const std::string& key) const { return has_scanned_all_ || key <= scanned_to_; }
   bool is_new(const std::string& tree) const;
-  size_t add_moved_tree(const key_state& head);
 
   replica_parts& replica_;
   std::vector<copy_backlog> backlogs_;
   std::string scanned_to_;
-  bool has_scanned_all_ = false;
+  bool has_scanned_all_ = false, has_lost_move_ = false;
   size_t created_ahead_ = 0; // The weight of new keys beyond `scanned_to_`, less half of what was scanned since.
   /// The partitions of trees. An entry frees garbage without rewriting its head, so trees stay here while there is any.
   std::map<std::string, size_t> shards_of_trees_;

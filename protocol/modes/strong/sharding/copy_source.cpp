@@ -59,7 +59,7 @@ void copy_source::on_answer(const copy_answer& x) {
   if (!shard.in_flight || x.number != shard.batches)
     return;
   if (!x.counts)
-    return give_up(sharding_step::kind::fail, "a disk has no room for the second copy");
+    return give_up(sharding_step::kind::fail, "a disk has no room for the second copy (`crema ctl status` names it)");
   shard.counts = *x.counts;
   shard.answered = x.number;
   weight_in_flight_ -= shard.in_flight->weight;
@@ -142,6 +142,14 @@ void copy_source::pace(lease_instant now) {
   auto credit_max = static_cast<int64_t>(short_backlog_max());
   write_credit_ = is_long ? std::clamp(write_credit_, -credit_max, credit_max) : 0;
   slows_writers_ = is_active() && ((is_long && write_credit_ <= 0) || (feed_.is_outrun() && !has_silent));
+  slows_moves_ = is_active() && feed_.has_scanned_all() && feed_.has_lost_move() && !has_silent;
+}
+
+bool copy_source::holds_moves() const {
+  auto holds = phase_ != phase::copying;
+  for (size_t i = 0; i < shards_.size() && slows_moves_; ++i)
+    holds = holds || feed_.backlog(i).has_moved_trees();
+  return slows_moves_ && holds;
 }
 
 // -- The fence --

@@ -45,6 +45,8 @@ public:
 
   bool withholds_permits() const { return phase_ != phase::copying; }
   bool holds_requests() const { return phase_ >= phase::fenced || slows_writers_; }
+  /// True while a request that renames a collection has to wait. Otherwise renames could undo the copy for ever.
+  bool holds_moves() const;
   /// The epoch that the job waits for, if any.
   std::optional<sharding_step> wanted_step() const;
 
@@ -82,7 +84,7 @@ private:
   int64_t copy_credit_ = 0;  // The bytes that the scan and whole trees may read now.
   int64_t write_credit_ = 0; // The weight that clients may add while the backlog is long.
   lease_instant credited_at_;
-  bool slows_writers_ = false;
+  bool slows_writers_ = false, slows_moves_ = false;
 };
 
 } // namespace crema::protocol::strong

@@ -30,6 +30,8 @@ public:
         waiting_.release(id, wait_reason::attempt);
       for (auto id : leader->take_released())
         waiting_.release(id, wait_reason::older_client);
+      for (auto id : leader->take_released_moves())
+        waiting_.release(id, wait_reason::move);
       if (!waiting_.has_line({}) || !leader->may_begin(now))
         return;
       if (waiting_.first({}).reason == wait_reason::eviction && leader->holds_writes())

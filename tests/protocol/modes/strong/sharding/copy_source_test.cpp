@@ -177,6 +177,28 @@ TEST(CopySource, EndsAlthoughWritersAreFasterThanTheTarget) {
   x.expect_same_content();
 }
 
+TEST(CopySource, EndsAlthoughALargeCollectionIsRenamedWithoutPause) {
+  sharding x;
+  x.source.x.settings().copy_bytes_per_s = 1000;
+  for (int i = 0; i < 100; ++i) {
+    arguments push{"rpush", "k0"};
+    push.resize(102, std::string(1000, 'v'));
+    x.source.run(push);
+  }
+  x.publish();
+  int renames = 0, rounds = 0, held = 0;
+  for (; rounds < 2000 && !x.copy().wanted_step(); ++rounds) {
+    if (auto name = "k" + std::to_string(renames); !x.source.store.read(name).empty())
+      x.source.send({{{"rename", name, "k" + std::to_string(++renames)}}, false, {}});
+    x.advance();
+    held += x.is_held() ? 1 : 0;
+  }
+  EXPECT_TRUE(x.wants(step_kind::switch_over));
+  EXPECT_GT(renames, 2);
+  EXPECT_LT(held, 10) << "other requests wait only for the fence";
+  x.expect_same_content();
+}
+
 TEST(CopySource, HoldsNobodyForAPartitionThatDoesNotAnswer) {
   sharding x;
   x.source.run({"set", "a", "1"});
