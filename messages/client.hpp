@@ -173,7 +173,7 @@ struct topology_order {
   };
   kind what = kind::show;
   std::vector<protocol::topology_change> changes; ///< plan, force
-  std::optional<uint64_t> confirmed; ///< force: the epoch of the plan that was shown. Empty: only show the plan.
+  std::optional<uint64_t> confirmed; ///< force: the shown plan's epoch, or empty to show it. Others: a job's id.
   std::vector<protocol::user_change> users{};
   std::string plan{};                          ///< commit: the id of the plan (protocol::pending_plans).
   std::string client_user{}, client_address{}; ///< For the event of a commit.

@@ -11,6 +11,7 @@
 #include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/sizes/uneven_load.hpp"
+#include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -124,9 +125,9 @@ nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
 /// @param ring the ring from which `status` was made.
 void add_cluster_sizes(nlohmann::json& status, const node_env& env, const protocol::ring& ring,
                        const protocol::cluster_sizes& sizes) {
-  for (size_t i = 0; i < ring.buckets.size(); ++i) {
-    const auto& b = ring.buckets[i];
-    auto& entry = status["buckets"][i];
+  size_t index = 0;
+  for (const auto& b : protocol::listed_buckets(ring)) {
+    auto& entry = status["buckets"][index++];
     auto rate = sizes.requests_per_second.find(b.id);
     entry["requests_per_second"] = rate != sizes.requests_per_second.end() ? std::round(rate->second * 10) / 10 : 0;
     if (auto size = sizes.buckets.find(b.id); size != sizes.buckets.end())
@@ -193,7 +194,7 @@ nlohmann::json status_json(node_self self) {
       members.back()["down_ms"] = in_ms(now - p.down_since);
   }
   nlohmann::json buckets = nlohmann::json::array();
-  for (const auto& b : ring.buckets)
+  for (const auto& b : protocol::listed_buckets(ring))
     buckets.push_back(bucket_json(st, b));
   const auto& storage = st.env->config.storage;
   auto& clock = st.env->shared.write().clock; // look() also renews the correction.

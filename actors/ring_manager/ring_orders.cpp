@@ -435,8 +435,9 @@ void on_order(ring_manager_self self, topology_query& x) {
       return tell(error_json(error));
     auto& plan = std::get<protocol::topology_plan>(result);
     if (plan.after.sharding && !st.ring().sharding)
-      if (auto why = protocol::lack_of_room_for_shards(plan.after, known_bytes(st), st.measured.usage,
-                                                       st.env->shared->disks.own_state().reserve);
+      if (auto why =
+              protocol::lack_of_room_for_shards(plan.after, known_bytes(st), st.measured.usage, st.env->shared->disks,
+                                                st.env->shared->disks.own_state().reserve);
           !why.empty())
         return tell(error_json(why));
     warn_of_absent(st, plan);
@@ -459,11 +460,11 @@ void on_order(ring_manager_self self, topology_query& x) {
     return propose(self, after, {recording_answer(st, x, planned.changes), "commit"});
   }
   case kind::cancel:
-    return commit(protocol::cancel_change(st.ring()), "cancel");
+    return commit(protocol::cancel_change(st.ring(), x.order.confirmed), "cancel");
   case kind::pause:
-    return commit(protocol::pause_change(st.ring(), true), "pause");
+    return commit(protocol::pause_change(st.ring(), true, x.order.confirmed), "pause");
   case kind::resume:
-    return commit(protocol::pause_change(st.ring(), false), "resume");
+    return commit(protocol::pause_change(st.ring(), false, x.order.confirmed), "resume");
   case kind::force:
     return tell(force(self, x.order));
   case kind::users:

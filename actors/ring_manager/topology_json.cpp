@@ -1,6 +1,7 @@
 #include "actors/ring_manager/ring_manager.hpp"
 #include "config/bucket_settings.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
+#include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/topology_copies.hpp"
 
 #include <fmt/format.h>
@@ -175,7 +176,7 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
                        {"epoch", epoch_of(m.id)}});
   }
   auto buckets = nlohmann::json::array();
-  for (const auto& b : ring.buckets) {
+  for (const auto& b : protocol::listed_buckets(ring)) {
     buckets.push_back(to_json(b, ring.joint()));
     if (auto budget = protocol::budget_of(b, ring.settings); budget.is_shared)
       buckets.back()["shared_budget"] = config::budget_json(budget.bytes, budget.policy);

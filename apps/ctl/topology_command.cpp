@@ -152,33 +152,42 @@ int commit(const ctl_options& options) {
   return show_epoch(options, commit_at(options, options.plan), "agreed; `crema ctl jobs --watch` shows how far it is");
 }
 
-/// An order acts on all jobs, so one that names a job is refused while another runs too. @returns the objection.
-std::string objection_to_job(uint64_t wanted, const nlohmann::json& topology) {
-  std::vector<std::string> running;
+std::vector<std::string> running_jobs(const nlohmann::json& topology) {
+  std::vector<std::string> ids;
   for (const auto* job : {&member_change_in(topology), &field_in(topology, "sharding")})
     if (job->is_object())
-      running.push_back(text_in(*job, "id"));
-  if (std::find(running.begin(), running.end(), std::to_string(wanted)) == running.end())
+      ids.push_back(text_in(*job, "id"));
+  return ids;
+}
+
+/// @param wanted the id of a job, or empty for all. A cancellation cannot be undone, so it takes one job at a time.
+std::string objection_to(std::string_view word, const std::string& wanted, const std::vector<std::string>& running) {
+  if (!wanted.empty() && std::find(running.begin(), running.end(), wanted) == running.end())
     return fmt::format("job {} is not under way ({})", wanted,
                        running.empty() ? "no job is running" : "allowed: " + joined(running));
-  if (running.size() > 1)
-    return fmt::format("jobs {} are under way, and the order would act on both (allowed: the same without JOB)",
-                       joined(running, " and "));
+  if (wanted.empty() && running.size() > 1 && word == "CANCEL")
+    return fmt::format("jobs {} are under way (allowed: the same with one of them as JOB)", joined(running, " and "));
   return {};
 }
 
 /// @param word CANCEL, PAUSE or RESUME. @param meaning describes the outcome, given the topology before the order.
-int change_job(const ctl_options& options, const char* word, std::string (*meaning)(const nlohmann::json&)) {
+int change_job(const ctl_options& options, const char* word,
+               const std::function<std::string(const nlohmann::json&)>& meaning) {
   constexpr std::chrono::milliseconds between{100};
   constexpr std::chrono::seconds patience{10};
   for (auto end = std::chrono::steady_clock::now() + patience;; std::this_thread::sleep_for(between)) {
     auto now = topology_order_at(options, {"SHOW"});
     if (!now)
       return exit_failure;
-    auto why = options.job ? objection_to_job(*options.job, now->tree) : "";
+    auto running = running_jobs(now->tree);
+    auto wanted = options.job ? std::to_string(*options.job) : "";
+    auto why = objection_to(word, wanted, running);
     if (!why.empty())
       return failed(harmless(why));
-    if (auto told = ask_at(options.where, {"KV.TOPOLOGY", word}, why, commit_timeout))
+    std::vector<std::string> order{"KV.TOPOLOGY", word};
+    if (options.job && running.size() > 1) // Older releases take no id, and run only one job.
+      order.push_back(wanted);
+    if (auto told = ask_at(options.where, order, why, commit_timeout))
       return show_epoch(options, told, meaning(now->tree));
     // A job makes epochs of its own, for example when primaries move.
     if (why.find("another change ") == std::string::npos || std::chrono::steady_clock::now() > end)
@@ -187,14 +196,11 @@ int change_job(const ctl_options& options, const char* word, std::string (*meani
 }
 
 int cancel(const ctl_options& options) {
-  return change_job(options, "CANCEL", [](const nlohmann::json& before) {
+  return change_job(options, "CANCEL", [&options](const nlohmann::json& before) -> std::string {
     const auto& sharding = field_in(before, "sharding");
-    std::string text = "cancelled";
-    if (!sharding.is_object() || member_change_in(before).is_object())
-      text += ", the previous owners are restored";
-    if (sharding.is_object())
-      text += ", bucket " + harmless(text_in(sharding, "bucket")) + " stays in one partition";
-    return text;
+    if (!sharding.is_object() || (options.job && *options.job != number_in(sharding, "id")))
+      return "cancelled, the previous owners are restored";
+    return "cancelled, bucket " + harmless(text_in(sharding, "bucket")) + " stays in one partition";
   });
 }
 
@@ -351,7 +357,7 @@ void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl
       "new-disks removes nobody. It lets members vote again after most of them were started with new or restored data\n"
       "directories.\nExamples:\n  crema ctl force-epoch remove n3 n4 n5\n  crema ctl force-epoch new-disks");
   auto of_job = [&](CLI::App* command, const char* example) {
-    command->add_option("JOB", options->job, "Act only if this job is running, and no other (`crema ctl jobs`)");
+    command->add_option("JOB", options->job, "Act on this job only (`crema ctl jobs`)");
     command->footer(example);
   };
   of_job(add("cancel", "Cancel the running change of members, or the sharding of a bucket", cancel),

@@ -55,6 +55,8 @@ result<topology_order> parse_topology_order(const argument_views& args, topology
   order.what = what;
   if (args.size() > 2 && what == topology_order::kind::commit) {
     order.plan = args[2];
+  } else if (args.size() > 2 && what != topology_order::kind::plan && what != topology_order::kind::force) {
+    CREMA_TRY(order.confirmed, parse_integer(args[2]));
   } else if (args.size() > 2 && args[2] != "[]") {
     auto changes = config::topology_changes_from_json(args[2]);
     if (auto* no = std::get_if<protocol::refused>(&changes))
@@ -76,9 +78,9 @@ result<void> run_kv_topology(call& c) {
     std::string_view word;
     kind what;
     size_t size_min = 2, size_max = 2;
-  } const orders[] = {{"show", kind::show},         {"plan", kind::plan, 3, 3}, {"commit", kind::commit, 2, 3},
-                      {"cancel", kind::cancel},     {"pause", kind::pause},     {"resume", kind::resume},
-                      {"force", kind::force, 3, 4}, {"drain", kind::drain},     {"undrain", kind::undrain}};
+  } const orders[] = {{"show", kind::show},           {"plan", kind::plan, 3, 3},   {"commit", kind::commit, 2, 3},
+                      {"cancel", kind::cancel, 2, 3}, {"pause", kind::pause, 2, 3}, {"resume", kind::resume, 2, 3},
+                      {"force", kind::force, 3, 4},   {"drain", kind::drain},       {"undrain", kind::undrain}};
   for (const auto& x : orders) {
     if (!iequals(c.args[1], x.word))
       continue;

@@ -1,6 +1,7 @@
 #include "gateway/context/options.hpp"
 
 #include "base/whole_number.hpp"
+#include "protocol/topology/sharding_job.hpp"
 
 #include <fmt/format.h>
 
@@ -42,8 +43,8 @@ const protocol::bucket* cluster_view::find_or_follow(bucket_id id) const {
 }
 
 const protocol::bucket& cluster_view::default_bucket() const {
-  auto rank = [](const protocol::bucket& b) { return std::pair{b.db != 0, b.predecessor.value_or(b.id)}; };
-  return *std::min_element(buckets.begin(), buckets.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
+  const auto* first = find_db(0);
+  return first != nullptr ? *first : buckets.front();
 }
 
 std::string cluster_view::check_group(std::string_view name) const {
@@ -55,7 +56,7 @@ std::string cluster_view::check_group(std::string_view name) const {
 
 cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
-  view.buckets = ring.buckets;
+  view.buckets = protocol::listed_buckets(ring);
   for (const auto& m : ring.members)
     view.nodes.push_back({m.name, m.host, m.resp_port, m.id, m.is_vacated(), m.weight});
   for (const auto& g : ring.groups)

@@ -43,7 +43,8 @@ void add_target(ring& after, uint32_t shards) {
 void restart_sharding(ring& after, std::string why) {
   if (after.next_bucket == UINT16_MAX)
     return after.sharding.reset();
-  after.sharding->note = std::move(why);
+  if (!after.sharding->has_failed) // The operator has yet to remove that cause.
+    after.sharding->note = std::move(why);
   add_target(after, after.find_bucket(after.sharding->target)->shards);
 }
 
@@ -101,9 +102,9 @@ std::optional<ring> take_sharding_step(const ring& now, const sharding_step& ste
       return std::nullopt;
     switch_buckets(after);
   } else {
-    if (step.what == kind::fail)
-      after.sharding->paused = after.sharding->has_failed = true;
     restart_sharding(after, step.why);
+    if (step.what == kind::fail && after.sharding)
+      after.sharding->paused = after.sharding->has_failed = true;
   }
   return as_next_epoch(now, std::move(after));
 }
@@ -136,6 +137,14 @@ std::string sharding_step_in_words(const ring& now, const ring& after) {
   if (now.sharding->target != job.target)
     return what + (job.has_failed ? " has failed, and is paused: " : " begins again: ") + job.note;
   return what + (job.paused ? " is paused" : " goes on");
+}
+
+std::vector<bucket> listed_buckets(const ring& x) {
+  auto all = x.buckets;
+  std::stable_sort(all.begin(), all.end(), [](const bucket& a, const bucket& b) {
+    return a.predecessor.value_or(a.id) < b.predecessor.value_or(b.id);
+  });
+  return all;
 }
 
 } // namespace crema::protocol

@@ -46,4 +46,7 @@ void review_sharding(const ring& now, ring& after);
 /// The news about a sharding job in the epoch `after`, for the log and the events. Empty if there is none.
 std::string sharding_step_in_words(const ring& now, const ring& after);
 
+/// The buckets in the order in which users see them. A bucket keeps its place when it is sharded.
+std::vector<bucket> listed_buckets(const ring& x);
+
 } // namespace crema::protocol

@@ -97,8 +97,11 @@ or_refused<topology_plan> plan_sharding(const ring& now, const shard_bucket& cha
   plan.warnings = {
       "bucket " + change.name + " gets " + number(shards, "partition") +
           ", and cannot go back to one. The nodes cannot go back to an older release either",
-      "these become slower, by two to three times: commands, transactions, scripts and pipelines that write keys of "
+      "these become slower, by two to three times or more: commands, transactions, scripts and pipelines that write "
+      "keys of "
       "several partitions. DBSIZE, KEYS, SCAN and FLUSHDB have to ask all partitions",
+      "a script may need a round trip for each key that it has not declared. RENAME copies a collection to the new "
+      "partition, and is refused above 128 MiB",
       "keys with the same {tag}, such as {user:7}:cart and {user:7}:name, share a partition and keep their speed. Give "
       "each job queue a {tag} in its name or prefix"};
   if (8 * uneven > shards)
@@ -108,25 +111,31 @@ or_refused<topology_plan> plan_sharding(const ring& now, const shard_bucket& cha
 }
 
 std::string lack_of_room_for_shards(const ring& after, const bytes_by_vnode& bytes,
-                                    const std::map<node_id, node_usage>& usage, uint64_t reserve) {
+                                    const std::map<node_id, node_usage>& usage, const disk_view& disks,
+                                    uint64_t reserve) {
   const auto& source = *after.find_bucket(after.sharding->source);
   const auto& target = *after.find_bucket(after.sharding->target);
   auto size = bytes.find(strong_vnodes(after, source).front());
-  if (size == bytes.end())
-    return {};
   std::map<node_id, uint64_t> needs;
   for (auto vnode : strong_vnodes(after, target))
     for (auto node : owners_to_be(after, vnode))
-      needs[node] += size->second / target.shards;
+      needs[node] += size != bytes.end() ? size->second / target.shards : 0;
+  auto refusal = [&](node_id node, const std::string& disk) {
+    return to_words(shard_bucket{source.name}) + ": " + after.find(node)->name + " needs about " +
+           bytes_in_words(needs[node]) + " for its share of a second copy, and its disk " + disk +
+           " (allowed: after adding disk space or nodes, or deleting keys)";
+  };
+  for (auto& [node, needed] : needs) {
+    needed += needed / 10;                         // Partitions differ in size.
+    if (disks.level_of(node) != disk_level::ample) // That level follows from the node's own reserve.
+      return refusal(node, "is nearly full");
+  }
   for (auto [node, needed] : needs) {
     auto told = usage.find(node);
     if (told == usage.end() || told->second.disk_free == 0)
       continue;
-    needed += needed / 10; // Partitions differ in size.
     if (auto room = bytes_until_low(told->second.disk_free, reserve, told->second.stored + needed); room < needed)
-      return to_words(shard_bucket{source.name}) + ": " + after.find(node)->name + " needs about " +
-             bytes_in_words(needed) + " for its share of a second copy, and its disk has room for " +
-             bytes_in_words(room) + " (allowed: after adding disk space or nodes, or deleting keys)";
+      return refusal(node, "has room for " + bytes_in_words(room));
   }
   return {};
 }

@@ -76,10 +76,11 @@ or_refused<ring> complete_change(const ring& now);
 or_refused<ring> settle_change(const ring& now);
 
 /// Joint to stable, with members, weights, zones and groups as before the change: who was leaving already then, still
-/// is. A node that was joining may join again, under a new id.
-or_refused<ring> cancel_change(const ring& now);
+/// is. A node that was joining may join again, under a new id. A sharding job ends too.
+/// @param job the id of the only job to act on.
+or_refused<ring> cancel_change(const ring& now, std::optional<uint64_t> job = {});
 
-/// Only while joint: there is nothing to pause later.
-or_refused<ring> pause_change(const ring& now, bool paused);
+/// Only while joint or sharding: there is nothing to pause later. @param job as for cancel_change().
+or_refused<ring> pause_change(const ring& now, bool paused, std::optional<uint64_t> job = {});
 
 } // namespace crema::protocol

@@ -12,10 +12,9 @@ namespace crema::protocol {
 
 namespace {
 
-std::string the_change(const ring& now) {
-  return "the change" + (now.job        ? " of epoch " + std::to_string(now.job->id)
-                         : now.sharding ? " of epoch " + std::to_string(now.sharding->id)
-                                        : std::string());
+std::string the_change(const ring& now, std::optional<uint64_t> job = {}) {
+  auto id = job.value_or(now.job ? now.job->id : now.sharding ? now.sharding->id : 0);
+  return "the change" + (id != 0 ? " of epoch " + std::to_string(id) : "");
 }
 
 /// Why there is nothing to complete, cancel or pause.
@@ -24,6 +23,21 @@ refused not_joint(const ring& now, const std::string& what) {
     return {what + ": no change is under way (allowed: after a plan was committed)"};
   return {what + ": " + the_change(now) + " has been completed (allowed: while it is under way)"};
 }
+
+/// The jobs that an order acts on.
+struct chosen_jobs {
+  chosen_jobs(const ring& now, std::optional<uint64_t> id)
+      : members(now.joint() && (!id || id == now.job->id)), sharding(now.sharding && (!id || id == now.sharding->id)) {}
+
+  std::optional<refused> objection(const ring& now, const std::string& what) const {
+    if (members || sharding)
+      return std::nullopt;
+    return now.joint() || now.sharding ? refused{what + ": that job is not under way (allowed: see `crema ctl jobs`)"}
+                                       : not_joint(now, what);
+  }
+
+  bool members, sharding;
+};
 
 } // namespace
 
@@ -73,12 +87,14 @@ or_refused<ring> settle_change(const ring& now) {
   return as_next_epoch(now, std::move(after));
 }
 
-or_refused<ring> cancel_change(const ring& now) {
-  if (!now.joint() && !now.sharding)
-    return not_joint(now, "cancel");
+or_refused<ring> cancel_change(const ring& now, std::optional<uint64_t> job) {
+  chosen_jobs chosen{now, job};
+  if (auto no = chosen.objection(now, "cancel"))
+    return *no;
   auto after = now;
-  after.sharding.reset();
-  if (!now.joint())
+  if (chosen.sharding)
+    after.sharding.reset();
+  if (!chosen.members)
     return as_next_epoch(now, std::move(after));
   after.next.clear();
   after.job.reset();
@@ -107,17 +123,18 @@ or_refused<ring> cancel_change(const ring& now) {
   return as_next_epoch(now, std::move(after));
 }
 
-or_refused<ring> pause_change(const ring& now, bool paused) {
+or_refused<ring> pause_change(const ring& now, bool paused, std::optional<uint64_t> job) {
   auto what = std::string(paused ? "pause" : "resume");
-  if (!now.joint() && !now.sharding)
-    return not_joint(now, what);
-  if ((!now.joint() || now.job->paused == paused) && (!now.sharding || now.sharding->paused == paused))
-    return refused{what + ": " + the_change(now) + (paused ? " already is paused" : " is not paused") +
+  chosen_jobs chosen{now, job};
+  if (auto no = chosen.objection(now, what))
+    return *no;
+  if ((!chosen.members || now.job->paused == paused) && (!chosen.sharding || now.sharding->paused == paused))
+    return refused{what + ": " + the_change(now, job) + (paused ? " already is paused" : " is not paused") +
                    " (allowed: " + (paused ? "resume" : "pause") + ")"};
   auto after = now;
-  if (now.joint())
+  if (chosen.members)
     after.job->paused = paused;
-  if (now.sharding) {
+  if (chosen.sharding) {
     after.sharding->paused = paused;
     after.sharding->has_failed = now.sharding->has_failed && paused;
   }

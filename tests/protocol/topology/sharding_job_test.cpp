@@ -74,6 +74,7 @@ TEST_F(ShardingJob, TheSwitchKeepsNameNumberAndTheLatestSettings) {
   EXPECT_TRUE(db.name == "db0" && db.db == 0 && db.maxmemory == 1000 && db.durability == durability::interval);
   EXPECT_TRUE(db.is_sharded() && db.ordered_pipelines);
   EXPECT_EQ(strong_vnodes(now, db).size(), 32U);
+  EXPECT_EQ(listed_buckets(now).front().id, db.id);
   fail_over(0);
   EXPECT_NE(why_refused(cancel_change(now)), "");
   take(step_kind::drop_source);
@@ -97,7 +98,9 @@ TEST_F(ShardingJob, BeginsAgainWithAnotherPrimaryOfTheSourceOnly) {
 TEST_F(ShardingJob, DoesNotSwitchWhilePausedOrFailedAndLeavesNothingWhenItEndsEarly) {
   begin();
   take(step_kind::fail);
+  fail_over(0);
   EXPECT_TRUE(now.sharding->paused && now.sharding->has_failed);
+  EXPECT_EQ(now.sharding->note, "why");
   EXPECT_FALSE(take_sharding_step(now, {step_kind::switch_over, 0}));
   enter(allowed(pause_change(now, false)));
   EXPECT_FALSE(now.sharding->has_failed);
@@ -106,6 +109,18 @@ TEST_F(ShardingJob, DoesNotSwitchWhilePausedOrFailedAndLeavesNothingWhenItEndsEa
   begin();
   change(drop_bucket{"db0"});
   EXPECT_FALSE(now.uses_sharding_jobs() || now.sharding);
+}
+
+TEST_F(ShardingJob, AnOrderThatNamesAJobLeavesTheOtherAlone) {
+  begin();
+  enter(allowed(plan_topology(now, {join_node{node_named(30)}}, {})).after);
+  auto without_sharding = allowed(cancel_change(now, now.sharding->id));
+  EXPECT_TRUE(without_sharding.joint() && !without_sharding.sharding);
+  auto without_join = allowed(cancel_change(now, now.job->id));
+  EXPECT_TRUE(!without_join.joint() && without_join.sharding);
+  auto paused = allowed(pause_change(now, true, now.sharding->id));
+  EXPECT_TRUE(paused.sharding->paused && !paused.job->paused);
+  EXPECT_NE(why_refused(cancel_change(now, now.epoch + 1)).find("not under way"), std::string::npos);
 }
 
 TEST_F(ShardingJob, SpreadsItsPartitionsWithoutMovingOtherDbsAndKeepsThemSpread) {
@@ -130,8 +145,15 @@ TEST_F(ShardingJob, IsRefusedWithTheReason) {
   begin();
   EXPECT_NE(why({shard_bucket{"1"}}).find("db0 is being sharded"), std::string::npos);
   bytes_by_vnode bytes{{strong_vnodes(now, now.buckets[0]).front(), 32'000'000}};
-  EXPECT_EQ(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, 1'000'000), "");
-  EXPECT_NE(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, 6'000'000).find("needs about"),
+  EXPECT_EQ(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, {}, 1'000'000), "");
+  EXPECT_NE(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, {}, 6'000'000).find("needs about"),
+            std::string::npos);
+  struct : disk_view {
+    disk_level level_of(node_id node) const override {
+      return node == node_id{1} ? disk_level::low : disk_level::ample;
+    }
+  } const one_is_low{};
+  EXPECT_NE(lack_of_room_for_shards(now, {}, {}, one_is_low, 0).find(now.find(node_id{1})->name + " needs about"),
             std::string::npos);
   take(step_kind::switch_over);
   EXPECT_NE(why({shard_bucket{"0"}}).find("sharded already"), std::string::npos);
