@@ -127,7 +127,7 @@ std::string lack_of_room_for_shards(const ring& after, const bytes_by_vnode& byt
   };
   for (auto& [node, needed] : needs) {
     needed += needed / 10;                         // Partitions differ in size.
-    if (disks.level_of(node) != disk_level::ample) // That level follows from the node's own reserve.
+    if (disks.level_of(node) != disk_level::ample) // Each node applies its own reserve to its level.
       return refusal(node, "is nearly full");
   }
   for (auto [node, needed] : needs) {

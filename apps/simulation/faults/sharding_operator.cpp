@@ -1,5 +1,6 @@
 // An operator who shards the split bucket, and now and then pauses or cancels the job. A job takes only seconds, so the
 // operator also aims the run's kinds of faults at it. Without faults, it checks that clients hardly notice the job.
+#include "apps/simulation/checkers/history.hpp"
 #include "apps/simulation/faults/fault_kinds.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
 #include "protocol/topology/topology_roles.hpp"
