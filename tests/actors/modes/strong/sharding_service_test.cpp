@@ -55,9 +55,10 @@ TEST_F(Sharding, EndsWithoutTheNodeThatLedTheSource) {
   ASSERT_TRUE(ring.sharding);
   c.kill(primary);
   auto other = (primary + 1) % 3;
-  for (int i = 0; i < 600 && c.order(other, kind::show)["sharding"]["note"] == ""; ++i)
+  auto note = [&] { return c.order(other, kind::show)["sharding"]["note"].get<std::string>(); };
+  for (int i = 0; i < 600 && note().empty(); ++i)
     c.run_for(100ms);
-  EXPECT_EQ(c.order(other, kind::show)["sharding"]["note"], "the primary of the db has changed") << c.log.str();
+  ASSERT_EQ(note(), "the primary of the db has changed") << c.log.str();
   count_until_sharded(other);
 }
 
