@@ -76,6 +76,7 @@ def request_costs(clusters: dict[str, harness.Cluster], command: str, options: a
     runs: dict[str, list[turns.Row]] = {name: [] for name in clusters}
     for _ in range(options.rounds):
         for name in turns.shuffled(clusters):
+            wait_until_idle(steady.pids(clusters[name]), window=1)  # A compaction must not count for the next run.
             runs[name].append(steady.load_and_cpu(
                 steady.pids(clusters[name]), steady.ports(clusters[name]), options.requests, "--command", command, "--keys", options.keys,
                 "--value-bytes", options.value_bytes, "--connections", options.clients))
