@@ -86,7 +86,7 @@ class Secret(ClusterCase):
         n2.kill()
         with DeadEnd((n2.host, n2.entry["peer_port"]), socketserver.BaseRequestHandler) as proxy:
             threading.Thread(target=proxy.serve_forever, args=(0.05,), daemon=True).start()
-            wait_until(lambda: "closes without an answer" in n1.log_text(), SOON, "n1 has reached the proxy")
+            wait_until(lambda: "closes without an answer" in n1.ctl("status").stdout, SOON, "n1 has reached the proxy")
             forced = n1.ctl("force-epoch", "remove", "n2", "--yes")
             proxy.shutdown()
         self.assertEqual(forced.returncode, 0, forced.stderr)

@@ -95,7 +95,7 @@ class Growing(ShardingCase):
                 victim = primary if primary is not nodes.survivor else first
                 waiter = self.begin(victim, "bucket", "shard", 0, "--yes", "--wait")
                 wait_until(lambda: (topology(victim)["sharding"] or {}).get("bytes_copied"), SOON, "the copy has begun")
-                self.assertIn("is being sharded", "".join(waiter.stdout.readline() for _ in range(4)))
+                self.assertTrue(any("is being sharded" in line for line in iter(waiter.stdout.readline, "")))
                 victim.kill()
                 self.check_ends(waiter, 0, "bucket default is sharded: 32 partitions")
                 victim.start().wait_ready()
