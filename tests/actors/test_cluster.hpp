@@ -116,6 +116,7 @@ public:
     env->wall_micros = [this, &n] {
       return wall_micros() + static_cast<uint64_t>(std::chrono::microseconds{n.ahead}.count());
     };
+    env->own_time = [this] { return lease_instant{sched().clock().now().time_since_epoch()}; };
     env->log = std::make_shared<spdlog::logger>(env->name, std::make_shared<spdlog::sinks::ostream_sink_mt>(log));
     node_options o;
     o.store = store;
