@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import pathlib
 import subprocess
 from typing import Iterable
@@ -11,7 +12,7 @@ import harness  # type: ignore[import]
 from measure import entrances, redis_benchmark
 from turns import Row, measured
 
-LOAD = pathlib.Path(__file__).resolve().parent.parent / "build/release/bench/steady_load"
+LOAD = os.environ.get("STEADY_LOAD", pathlib.Path(__file__).resolve().parent.parent / "build/release/bench/steady_load")
 
 
 def load(servers: Iterable[object], *options: object, tolerated: Iterable[str] = ()) -> Row:

@@ -1,6 +1,9 @@
 // One command over and over, through connections that are spread over several servers: what scripts/bench compares
 // systems with. Each connection sends when its last answers are there; or, with --rate, whenever it is time, and waits
 // for nothing. Prints one line of JSON, and the first error of each kind on standard error.
+// With --mix it sends both GETs and SETs, and ends at the first wrong reply.
+#include "workload.hpp"
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -16,9 +19,11 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
+#include <cstring>
 #include <deque>
 #include <iostream>
 #include <map>
+#include <optional>
 #include <random>
 #include <stdexcept>
 #include <string>
@@ -28,16 +33,18 @@
 
 namespace {
 
+using namespace crema::bench;
 using monotonic = std::chrono::steady_clock;
 
 struct settings {
   std::vector<std::string> servers; // PORT or PORT=PREFIX
-  std::string host = "127.0.0.1", command = "SET";
+  std::string host = "127.0.0.1", command = "SET", distribution = "uniform";
   std::vector<std::string> words; // In place of `command`, key and value.
   uint64_t requests = 100'000, rate = 0, keys = 100'000;
   double seconds = 0;
   size_t connections = 48, pipeline = 1, value_bytes = 100;
   uint32_t db = 0, replicas = 0;
+  std::optional<uint32_t> reads_percent; // Of --mix.
   bool in_order = false;
 };
 
@@ -54,28 +61,33 @@ size_t end_of_reply(const std::string& in, size_t at) {
   return end <= in.size() ? end : 0;
 }
 
-/// Replies that came together to requests that left together took equally long, and are kept as one.
+/// A histogram over the leading bits of a float, which keep three decimal digits. Its size is fixed.
 class durations {
 public:
+  /// @pre `x` >= 0
   void add(float x) {
-    if (runs_.empty() || runs_.back().first != x)
-      runs_.emplace_back(x, 0);
-    ++runs_.back().second;
+    uint32_t bits = 0;
+    std::memcpy(&bits, &x, sizeof bits);
+    ++counts_[bits >> dropped_bits];
     ++count_;
   }
   uint64_t count() const { return count_; }
-  float quantile(double part) {
-    std::sort(runs_.begin(), runs_.end());
+  float quantile(double part) const {
     auto rank = static_cast<uint64_t>(part * (static_cast<double>(std::max<uint64_t>(count_, 1)) - 1));
     uint64_t passed = 0;
-    for (auto [x, times] : runs_)
-      if ((passed += times) > rank)
+    for (uint32_t i = 0; i < counts_.size(); ++i)
+      if ((passed += counts_[i]) > rank) {
+        auto bits = i << dropped_bits;
+        float x = 0;
+        std::memcpy(&x, &bits, sizeof x);
         return x;
+      }
     return 0;
   }
 
 private:
-  std::vector<std::pair<float, uint32_t>> runs_;
+  static constexpr unsigned dropped_bits = 13;
+  std::vector<uint64_t> counts_ = std::vector<uint64_t>(size_t{1} << (31 - dropped_bits));
   uint64_t count_ = 0;
 };
 
@@ -112,6 +124,10 @@ private:
     monotonic::time_point at;
     size_t requests;
   };
+  struct mixed_request {
+    uint64_t key;
+    bool reads;
+  };
   struct connection {
     int socket = -1;
     std::string request, in, out;
@@ -119,6 +135,7 @@ private:
     std::deque<sending> sent;          // Of the requests that wait.
     uint32_t replies = 0;              // To the first of them.
     bool blocked = false;              // `out` waits for room.
+    std::deque<mixed_request> unchecked;
     uint64_t served = 0;
   };
   static constexpr size_t digits = 12;
@@ -180,9 +197,28 @@ private:
     c.key_end = c.value_end = number + digits;
   }
 
+  uint64_t next_key(uint64_t random) const {
+    if (s_.distribution == "shuffled")
+      return shuffled_key(asked_ % s_.keys, s_.keys);
+    if (s_.distribution == "zipfian")
+      return zipfian_key(random, s_.keys);
+    return (s_.in_order ? asked_ : random / 4096) % s_.keys;
+  }
+
+  static std::string name_of(uint64_t key) {
+    auto number = std::to_string(key);
+    return "key:" + std::string(digits - std::min(digits, number.size()), '0') + number;
+  }
+
   const std::string& next_request(connection& c) {
     auto random = random_();
-    auto number = (s_.in_order ? asked_ : random / 4096) % s_.keys;
+    auto number = next_key(random);
+    if (s_.reads_percent) {
+      auto reads = random_() % 100 < *s_.reads_percent;
+      c.unchecked.push_back({number, reads});
+      c.request = (reads ? "*2\r\n$3\r\nGET\r\n" : "*3\r\n$3\r\nSET\r\n") + bulk(name_of(number));
+      return reads ? c.request : c.request += bulk(value_of(number, random_(), s_.value_bytes));
+    }
     for (size_t i = 1; i <= digits; ++i, number /= 10)
       c.request[c.key_end - i] = static_cast<char>('0' + number % 10);
     if (c.value_end > c.key_end)
@@ -249,12 +285,24 @@ private:
       auto end = end_of_reply(c.in, at);
       if (end == 0)
         break;
+      if (s_.reads_percent)
+        check(c, std::string_view{c.in}.substr(at, end - at));
       on_reply(c, at, now);
       at = end;
     }
     c.in.erase(0, at);
     if (s_.rate == 0 && c.sent.empty())
       ask(c, s_.pipeline);
+  }
+
+  void check(connection& c, std::string_view reply) const {
+    auto [key, reads] = c.unchecked.front();
+    c.unchecked.pop_front();
+    auto value = reply.substr(reply.find('\n') + 1);
+    if (reads ? is_value_of(key, value.substr(0, value.size() - 2), s_.value_bytes) : reply == "+OK\r\n")
+      return;
+    throw std::runtime_error{(reads ? "wrong reply to GET " : "wrong reply to SET ") + name_of(key) + ": " +
+                             std::string{reply.substr(0, reply.find('\r'))}};
   }
 
   void on_reply(connection& c, size_t at, monotonic::time_point now) {
@@ -331,6 +379,13 @@ int main(int argc, char** argv) {
   app.add_option("--db", s.db)->capture_default_str();
   app.add_option("--wait", s.replicas, "After each SET, WAIT for so many replicas of Redis");
   app.add_flag("--in-order", s.in_order, "One key after the other instead of random ones");
+  app.add_option("--distribution", s.distribution, "Of keys. Shuffled: each once, in random order. Zipfian: as in YCSB")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"uniform", "shuffled", "zipfian"}))
+      ->excludes("--in-order");
+  app.add_option("--mix", s.reads_percent, "Percentage of GETs among GETs and SETs. Every reply is checked")
+      ->check(CLI::Range(0, 100))
+      ->excludes("--command", "--words", "--wait");
   app.add_option("--rate", s.rate, "So many a second, without waiting for answers")
       ->needs(app.add_option("--seconds", s.seconds, "With --rate")->check(CLI::PositiveNumber));
   CLI11_PARSE(app, argc, argv);
