@@ -111,7 +111,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   // others, and its clients' writes time out.
   data.level0_slowdown_writes_trigger = 48;
   data.level0_stop_writes_trigger = 64;
-  data.max_bytes_for_level_base = 4 * options.memtable_bytes;
+  // The levels are sized from the last one upwards, so it holds most of the data, and little of that is outdated.
+  data.level_compaction_dynamic_level_bytes = true;
+  data.max_bytes_for_level_base = std::min<uint64_t>(16 * options.memtable_bytes, options.compaction_bytes / 2);
   data.memtable_factory = make_run_memtables(vnode_prefix_bytes);
   data.memtable_whole_key_filtering = true;
   data.memtable_prefix_bloom_size_ratio = 0.05;

@@ -17,13 +17,15 @@ uint64_t property_of_all(database& db, const std::string& name) {
   return db.db->GetAggregatedIntProperty(name, &sum) ? sum : 0;
 }
 
-/// The size of levels 0 and 1. They are compacted in one piece, however far writers are ahead of the compactions.
+/// The size of level 0 and of the level that it is merged into. They are compacted in one piece, however far writers
+/// are ahead of the compactions.
 uint64_t top_level_bytes(database& db, column_family which) {
   std::string table; // Two lines of headings, and then the level, its files and their MiB in each line.
   db.db->GetProperty(db.families[which], rocksdb::DB::Properties::kLevelStats, &table);
   std::istringstream in{table.substr(table.rfind('-') + 1)};
-  uint64_t sum = 0;
-  for (uint64_t level = 0, files = 0, mib = 0; in >> level >> files >> mib && level <= 1;)
+  uint64_t sum = 0, base_level = 1;
+  db.db->GetIntProperty(db.families[which], rocksdb::DB::Properties::kBaseLevel, &base_level);
+  for (uint64_t level = 0, files = 0, mib = 0; in >> level >> files >> mib && level <= base_level;)
     sum += mib << 20;
   return sum;
 }

@@ -50,9 +50,9 @@ public:
       EXPECT_TRUE(db_->db->CompactRange(all, family, nullptr, nullptr).ok());
       rocksdb::ColumnFamilyMetaData files;
       db_->db->GetColumnFamilyMetaData(family, &files);
-      for (const auto& file : files.levels[1].files) // A start reads the format, and would notice damage there.
-        if (&file != &files.levels[1].files.front() &&
-            !(file.smallestkey <= format_key && format_key <= file.largestkey))
+      const auto& level = files.levels[family == db_->families[cf_data] ? files.levels.size() - 1 : 1].files;
+      for (const auto& file : level) // A start reads the format, and would notice damage there.
+        if (&file != &level.front() && !(file.smallestkey <= format_key && format_key <= file.largestkey))
           later_tables_.push_back(file.name);
     }
     for (int round = 0; round < 2; ++round) {
