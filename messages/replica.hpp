@@ -7,15 +7,13 @@
 #include "messages/versioned.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
 
-#include <caf/meta/load_callback.hpp>
-#include <caf/sec.hpp>
-
 #include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace crema {
@@ -180,19 +178,16 @@ std::string encode(const std::vector<replica_answer>& answers, uint16_t version 
 bool decode(std::string_view bytes, std::vector<replica_op>& ops, uint16_t version = message_version_newest);
 bool decode(std::string_view bytes, std::vector<replica_answer>& answers, uint16_t version = message_version_newest);
 
-/// What inspect does for a batch: its fields, and `items` as one string.
+/// What inspect does for a batch: its fields, and `items` as one string. A batch that was read stays packed, so that
+/// its receiver decodes it and not CAF's broker, which serves all lanes.
 template <class Inspector, class Batch, class Item, class... More>
 typename Inspector::result_type inspect_batch(Inspector& f, const char* name, Batch& x, std::vector<Item>& items,
                                               More&... more) {
   if constexpr (Inspector::reads_state) {
-    auto bytes = encode(items, x.version);
-    return inspect_versioned(f, name, x.version, x.epoch, x.from, more..., bytes);
+    auto bytes = x.packed ? std::string{} : encode(items, x.version);
+    return inspect_versioned(f, name, x.version, x.epoch, x.from, more..., x.packed ? *x.packed : bytes);
   } else {
-    std::string bytes;
-    auto unpack = [&]() -> caf::error {
-      return decode(bytes, items, x.version) ? caf::error{} : caf::sec::invalid_argument;
-    };
-    return inspect_versioned(f, name, x.version, x.epoch, x.from, more..., bytes, caf::meta::load_callback(unpack));
+    return inspect_versioned(f, name, x.version, x.epoch, x.from, more..., x.packed.emplace());
   }
 }
 
@@ -205,6 +200,7 @@ struct replica_batch {
   /// long ago, its writes are refused (docs/internals/eventual.md, "Late messages").
   int64_t heard = 0;
   std::vector<replica_op> ops;
+  std::optional<std::string> packed{}; ///< The encoded operations, in place of `ops`.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, replica_batch& x) {
@@ -218,11 +214,28 @@ struct answer_batch {
   uint64_t epoch = 0;
   node_id from{};
   std::vector<replica_answer> answers;
+  std::optional<std::string> packed{}; ///< The encoded answers, in place of `answers`.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, answer_batch& x) {
     return inspect_batch(f, "crema::answer_batch", x, x.answers);
   }
 };
+
+inline auto& batch_items(replica_batch& x) { return x.ops; }
+inline auto& batch_items(answer_batch& x) { return x.answers; }
+
+/// Encodes the items now, so that CAF's broker only has to copy them.
+template <class Batch>
+void pack(Batch& x) {
+  x.packed = encode(std::exchange(batch_items(x), {}), x.version);
+}
+
+/// Each receiver calls this first. @returns false if the batch is malformed. One of an unknown version has no items.
+template <class Batch>
+[[nodiscard]] bool unpack(Batch& x) {
+  auto bytes = std::exchange(x.packed, std::nullopt);
+  return !bytes || !spoken_versions{}.include(x.version) || decode(*bytes, batch_items(x), x.version);
+}
 
 } // namespace crema

@@ -9,6 +9,7 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
+#include <algorithm>
 #include <map>
 
 namespace crema::storage {
@@ -243,6 +244,19 @@ void cached_store::prefetch(const std::vector<store::key_ref>& keys) {
     hashes.push_back(object_cache::hash(key_));
   }
   cache_.prefetch(hashes);
+}
+
+void cached_store::read_ahead(std::vector<store::key_ref> keys) {
+  constexpr ptrdiff_t keys_at_once = 64; // Their values are in memory together.
+  auto is_cached = [this](const store::key_ref& x) {
+    keys_.write(key_, x.vnode, x.key);
+    return cache_.find(key_) != nullptr;
+  };
+  keys.erase(std::remove_if(keys.begin(), keys.end(), is_cached), keys.end());
+  for (auto from = keys.begin(); keys.end() - from > 1;) {
+    auto to = from + std::min(keys.end() - from, keys_at_once);
+    below_->get_many({std::exchange(from, to), to}); // The later read reports any error.
+  }
 }
 
 void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn& visit,

@@ -68,6 +68,8 @@ public:
 
   /// For speed only: these are read or written soon.
   void prefetch(const std::vector<store::key_ref>& keys);
+  /// For speed only: these are read one by one soon, so they wait for the disk together now.
+  void read_ahead(std::vector<store::key_ref> keys);
 
 private:
   class cached_batch;

@@ -6,11 +6,10 @@
 #include "storage/reclaimer.hpp"
 #include "storage/rocksdb_batch.hpp"
 #include "storage/rocksdb_open.hpp"
-#include "storage/side_by_side.hpp"
 #include "storage/space_watch.hpp"
 #include "storage/sync_thread.hpp"
 #include "storage/table_files.hpp"
-#include "storage/worker_thread.hpp"
+#include "storage/worker_pool.hpp"
 
 #include <rocksdb/perf_level.h>
 #include <rocksdb/snapshot.h>
@@ -28,6 +27,9 @@ namespace {
 
 /// RocksDB counts key comparisons per thread unless told otherwise; nobody reads the counts.
 void count_nothing() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+
+/// A disk serves so many reads nearly as fast as one.
+constexpr size_t reads_at_a_time = 32;
 
 bool is_answer(const rocksdb::Status& s) { return s.ok() || s.IsNotFound(); }
 
@@ -117,33 +119,22 @@ public:
         static_cast<void>(scan_with(bounded, vnode, key, wants_more).ok());
     });
     std::shared_future<void> loaded = load->get_future();
-    loader_.add([load] { (*load)(); });
+    loaders_.add([load] { (*load)(); });
     return loaded;
   }
 
+  size_t waiting_preloads() const override { return loaders_.waiting(); }
+
+  /// RocksDB would read the cold keys one after the other.
   std::vector<read_result> get_many(const std::vector<key_ref>& keys) const override {
-    std::vector<std::string> encoded;
-    encoded.reserve(keys.size());
-    std::vector<rocksdb::Slice> slices;
-    slices.reserve(keys.size());
-    for (const auto& ref : keys) {
-      encoded.push_back(data_key(ref.vnode, ref.key));
-      slices.emplace_back(encoded.back());
-    }
-    std::vector<rocksdb::PinnableSlice> values(keys.size());
-    std::vector<rocksdb::Status> states(keys.size());
-    readers_.run(keys.size(), [&](size_t from, size_t to) {
-      count_nothing();
-      database_->db->MultiGet(reading_, family(cf_data), to - from, slices.data() + from, values.data() + from,
-                              states.data() + from);
-    });
-    std::vector<read_result> result;
-    result.reserve(keys.size());
-    // MultiGet does not always name the cause of an error, or all keys that it affects. Single reads do.
-    auto is_sound = !health_.is_damaged() && std::all_of(states.begin(), states.end(), is_answer);
+    std::vector<read_result> result(keys.size());
+    std::vector<size_t> cold;
     for (size_t i = 0; i < keys.size(); ++i)
-      result.push_back(is_sound ? to_result(states[i], keys[i].vnode, values[i].ToString())
-                                : get(keys[i].vnode, keys[i].key));
+      if (auto found = keys.size() > 1 ? try_get(keys[i].vnode, keys[i].key) : get(keys[i].vnode, keys[i].key))
+        result[i] = std::move(*found);
+      else
+        cold.push_back(i);
+    readers_.run_all(cold.size(), [&](size_t i) { result[cold[i]] = get(keys[cold[i]].vnode, keys[cold[i]].key); });
     return result;
   }
 
@@ -467,15 +458,16 @@ private:
 
   std::unique_ptr<database> database_;
   database_health& health_;
-  std::unique_ptr<space_watch> space_; ///< May be null.
-  rocksdb::ReadOptions reading_;       ///< Checksums are verified by default.
-  mutable side_by_side readers_;
-  std::atomic<bool> halted_{false}; ///< Were writers, when last tried?
-  reclaimer reclaimer_;             ///< It compacts the database.
-  sync_thread background_;          ///< It syncs this.
-  worker_thread syncer_;            ///< The same, for whoever waits for it.
-  worker_thread loader_;            ///< It reads for preload().
-  worker_thread writer_;            ///< Last: it writes what had to wait.
+  std::unique_ptr<space_watch> space_;                 ///< May be null.
+  rocksdb::ReadOptions reading_;                       ///< Checksums are verified by default.
+  std::atomic<bool> halted_{false};                    ///< Were writers, when last tried?
+  reclaimer reclaimer_;                                ///< It compacts the database.
+  sync_thread background_;                             ///< It syncs this.
+  worker_pool syncer_{"crema-sync"};                   ///< The same, for whoever waits for it.
+  worker_pool loaders_{"crema-load", reads_at_a_time}; ///< They read for preload().
+  mutable worker_pool readers_{"crema-read",
+                               reads_at_a_time}; ///< They read for get_many(), whose caller must not wait for preloads.
+  worker_pool writer_{"crema-write"};            ///< Last: it writes what had to wait.
 };
 
 } // namespace

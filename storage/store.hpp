@@ -116,11 +116,13 @@ public:
   virtual std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const { return get(vnode, key); }
   /// Brings `count` objects into memory, beginning at `key`, while the caller goes on. A later read reports any error.
   virtual std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count);
+  /// The number of preloads that have not begun.
+  virtual size_t waiting_preloads() const { return 0; }
   struct key_ref {
     vnode_id vnode;
     std::string_view key;
   };
-  /// Many reads at once; results in the order of `keys`.
+  /// Many reads, which wait for the disk at the same time. The results are in the order of `keys`.
   virtual std::vector<read_result> get_many(const std::vector<key_ref>& keys) const = 0;
 
   /// Visits (key, encoded object) of one vnode in key order, starting after `after` (empty: at the beginning), until

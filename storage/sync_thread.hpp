@@ -1,7 +1,7 @@
 // Does syncs in the background. Requests that come while one is running share the next one.
 #pragma once
 
-#include "storage/worker_thread.hpp"
+#include "storage/worker_pool.hpp"
 
 #include <atomic>
 #include <functional>
@@ -26,7 +26,7 @@ public:
 private:
   std::function<void()> sync_;
   std::atomic<bool> is_requested_{false}; ///< A sync is queued and has not begun.
-  worker_thread thread_;                  ///< Last, because it uses the other members.
+  worker_pool thread_{"crema-sync"};      ///< Last, because it uses the other members.
 };
 
 } // namespace crema::storage

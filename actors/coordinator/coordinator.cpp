@@ -6,6 +6,7 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/link/batch_pieces.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "base/large_buffer.hpp"
 #include "base/tunable.hpp"
@@ -379,7 +380,8 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](client_batch& batch) { self->state.on_requests(std::move(batch)); },
       [self](answer_batch& batch) {
         auto& s = self->state;
-        if (!s.env->speaks.include(batch.version) || to_index(batch.from) >= s.peers.size())
+        if (!s.env->speaks.include(batch.version) || to_index(batch.from) >= s.peers.size() ||
+            !unpack_or_log(*s.env, batch))
           return;
         if (request_pieces::is_piece_of_large(batch))
           s.leave_lane();

@@ -1,6 +1,7 @@
 #include "actors/gossiper/relay.hpp"
 
 #include "actors/errors.hpp"
+#include "actors/link/fast_path.hpp"
 #include "messages/register.hpp"
 
 #include <algorithm>
@@ -146,6 +147,8 @@ void relay::forward(relayed_batch& x) {
   const auto* to = target(x.version, x.to);
   if (to == nullptr)
     return; // The next heartbeat tells the sender.
+  if (!unpack_or_log(*env_, x.message))
+    return;
   const auto& batch = x.message;
   auto& entry = forwarded_[next_request_];
   entry = {caf::actor_cast<caf::actor>(self_.current_sender()), x.version, {}, now(), now()};
@@ -164,6 +167,8 @@ void relay::forward(relayed_batch& x) {
 }
 
 void relay::send_back(answer_batch& x) {
+  if (!unpack_or_log(*env_, x))
+    return;
   std::map<caf::actor, answer_batch> by_coordinator;
   for (auto& a : x.answers) {
     auto after = forwarded_.upper_bound(a.request);

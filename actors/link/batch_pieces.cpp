@@ -9,11 +9,8 @@ namespace crema {
 
 namespace {
 
-auto& batch_items(replica_batch& x) { return x.ops; }
-auto& batch_items(answer_batch& x) { return x.answers; }
-
 template <class Batch>
-std::string pack_batch(Batch& x) {
+std::string write_for_pieces(Batch& x) {
   std::string head;
   protocol::byte_writer out{head};
   out.u8(1);
@@ -24,7 +21,7 @@ std::string pack_batch(Batch& x) {
 }
 
 template <class Batch>
-bool unpack_batch(std::string_view bytes, Batch& x) {
+bool read_joined(std::string_view bytes, Batch& x) {
   protocol::byte_reader in{bytes};
   in.u8();
   x.epoch = in.varint();
@@ -47,7 +44,7 @@ void batch_pieces<Out, In>::send(loop_actor& self, const node_env& env, const ca
   if (renewable)
     x.renewable.emplace(x.added, *renewable);
   ++x.added;
-  x.outgoing.add({0, pack_batch(batch)});
+  x.outgoing.add({0, write_for_pieces(batch)});
 }
 
 template <class Out, class In>
@@ -94,7 +91,7 @@ bool batch_pieces<Out, In>::receive(loop_actor& self, const node_env& env, In& b
   auto whole = from.incoming.add(std::move(bytes));
   if (!whole)
     return false;
-  auto decodes = unpack_batch(*whole, batch);
+  auto decodes = read_joined(*whole, batch);
   if (!decodes)
     env.log->error("{} sent pieces of a batch that does not decode", env.name_of(batch.from));
   return decodes;

@@ -71,9 +71,20 @@ inline fast_path* fast_path_of(caf::execution_unit* lane) { return static_cast<l
 template <class Batch>
 void send_batch(loop_actor& from, const caf::actor& to, Batch batch) {
   if (auto* fast = from.loop() != nullptr ? from.loop()->fast() : nullptr)
-    fast->send(from, to, batch);
-  else
-    from.send(to, std::move(batch));
+    return fast->send(from, to, batch);
+  if constexpr (!std::is_same_v<Batch, log_batch>)
+    if (from.loop() != nullptr && to && to->node() != from.node())
+      pack(batch);
+  from.send(to, std::move(batch));
+}
+
+/// Decodes a batch that has arrived. @returns false if it is malformed, and has to be dropped.
+template <class Batch>
+bool unpack_or_log(const node_env& env, Batch& batch) {
+  auto decodes = unpack(batch);
+  if (!decodes)
+    env.log->error("{} sent a batch that does not decode", env.name_of(batch.from));
+  return decodes;
 }
 
 } // namespace crema

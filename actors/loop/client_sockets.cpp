@@ -11,7 +11,7 @@ using io_operation = caf::io::network::operation;
 /// Closes its socket when it is destroyed.
 class client_sockets::guest final : public caf::io::network::event_handler {
 public:
-  using event_handler::event_handler;
+  guest(links_loop& loop, int socket) : event_handler(loop, socket), loop_(loop) {}
 
   void await(watcher& who, directions wanted) {
     who_ = &who;
@@ -25,6 +25,7 @@ public:
   }
 
   void handle_event(io_operation op) override {
+    loop_.on_event(true);
     if (op == io_operation::propagate_error) // CAF forgets the socket then.
       awaited_ = {};
     if (who_ != nullptr)
@@ -35,10 +36,13 @@ public:
 
 private:
   void change(io_operation op, bool& before, bool now) {
-    if (std::exchange(before, now) != now)
-      now ? backend().add(op, fd(), this) : backend().del(op, fd(), this);
+    if (std::exchange(before, now) == now)
+      return;
+    now ? loop_.add(op, fd(), this) : loop_.del(op, fd(), this);
+    loop_.on_sockets_changed();
   }
 
+  links_loop& loop_;
   watcher* who_ = nullptr;
   directions awaited_;
 };

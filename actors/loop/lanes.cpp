@@ -7,15 +7,18 @@ namespace crema {
 class lanes::own_thread {
 public:
   explicit own_thread(caf::actor_system& system)
-      : loop_(&system), keeps_running_(loop_.make_supervisor()),
+      : loop_(&system, true), keeps_running_(loop_.make_supervisor()),
         thread_(config::start_thread("crema-lane", [this] { loop_.run(); })) {
     loop_.thread_id(thread_.get_id()); // Before anybody can give it work.
   }
   own_thread(const own_thread&) = delete;
   own_thread& operator=(const own_thread&) = delete;
-  ~own_thread() {
+  ~own_thread() { stop(); }
+
+  void stop() {
     keeps_running_.reset();
-    thread_.join();
+    if (thread_.joinable())
+      thread_.join();
   }
 
   links_loop& loop() { return loop_; }
@@ -34,7 +37,11 @@ lanes::lanes(caf::actor_system& system, size_t count) : system_(system) {
   }
 }
 
-lanes::~lanes() { system_.await_all_actors_done(); }
+lanes::~lanes() {
+  system_.await_all_actors_done();
+  for (auto& x : threads_) // Each may still be helping the loop of another.
+    x->stop();
+}
 
 std::vector<client_loop*> lanes::for_clients() {
   std::vector<client_loop*> all;

@@ -8,7 +8,6 @@
 #include <caf/io/middleman.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
-#include <thread>
 #include <utility>
 
 namespace crema {
@@ -18,23 +17,22 @@ namespace {
 /// Actors that always have more to do let sockets have their turn after so many steps.
 constexpr int steps_max = 32;
 
-/// Makes the kernel tell a loop that there is work.
-struct alarm final : caf::resumable {
-  subtype_t subtype() const override { return function_object; }
-  resume_result resume(caf::execution_unit*, size_t) override { return done; }
-  void intrusive_ptr_add_ref_impl() override {}
-  void intrusive_ptr_release_impl() override {}
-};
+/// A thread that has not slept for this long counts as busy.
+constexpr std::chrono::microseconds awake_max{500};
+
+thread_local links_loop* polled_loop = nullptr;  // This thread waits for its sockets.
+thread_local links_loop* running_loop = nullptr; // The same loop, or one that this thread helps.
 
 } // namespace
 
-links_loop::links_loop(caf::actor_system* system)
+links_loop::links_loop(caf::actor_system* system, bool shares_work)
     : default_multiplexer(system),
-      messages_max_(caf::get_or(system->config(), "scheduler.max-throughput", size_t{100})) {
+      messages_max_(caf::get_or(system->config(), "scheduler.max-throughput", size_t{100})), shares_work_(shares_work) {
 #ifdef CREMA_FAST_PATH
   if (caf::get_or(system->config(), direct_transport_key, false))
     fast_ = make_fast_path(*this);
 #endif
+  shares_work_ = shares_work_ && !fast_; // The handlers of its links do not call on_event().
 }
 
 links_loop::~links_loop() {
@@ -47,29 +45,118 @@ void links_loop::exec_later(caf::resumable* what) {
   auto subtype = what->subtype();
   if (subtype != caf::resumable::io_actor && subtype != caf::resumable::function_object)
     return default_multiplexer::exec_later(what); // To the scheduler.
-  if (std::this_thread::get_id() == thread_id())
+  if (running_loop == this)
     return ready_.push_back(what);
   std::unique_lock lock{mutex_};
   arrived_.push_back(what);
   if (!std::exchange(asleep_, false))
     return;
   lock.unlock();
-  static alarm ring; // One that nobody hears any more is still looked at when the loop has been destroyed.
-  default_multiplexer::exec_later(&ring);
+  if (shares_work_ && polled_loop != nullptr && polled_loop->shares_work_)
+    polled_loop->unwoken_.push_back(this);
+  else
+    alarm_.ring();
 }
 
-void links_loop::run() {
-  while (work_once(), num_socket_handlers() > 1) // The timers keep nobody.
-    poll_once(fall_asleep());
+void links_loop::run() { run_until(std::atomic<bool>{false}, false); }
+
+void links_loop::run_until(const std::atomic<bool>& ends, bool is_standby) {
+  constexpr size_t own_handlers = 2; // The timers and the alarm keep no loop running.
+  take_turn(is_standby);
+  for (work_once(); !ends && num_socket_handlers() > own_handlers; work_once())
+    blocking_call_ ? make_blocking_call() : poll();
+  end_turn();
+}
+
+void links_loop::take_turn(bool is_standby) {
+  turn_.lock();
+  polled_loop = running_loop = this;
+  may_block_ = !is_standby;
+  awake_since_ = loop_timers::clock::now();
+}
+
+void links_loop::end_turn() {
+  polled_loop = running_loop = nullptr;
+  turn_.unlock();
+}
+
+void links_loop::poll() {
+  if (!fall_asleep())
+    return static_cast<void>(poll_once(false));
+  polls_ = true;
+  if (shares_work_)
+    turn_.unlock();
+  poll_once(true);
+  on_event();
+}
+
+void links_loop::on_event(bool is_of_client) {
+  if (std::exchange(polls_, false)) {
+    if (shares_work_)
+      turn_.lock();
+    awake_since_ = loop_timers::clock::now();
+    std::lock_guard lock{mutex_};
+    asleep_ = false;
+  }
+  client_events_ += is_of_client ? 1 : 0;
+}
+
+bool links_loop::has_spare_time() const { return loop_timers::clock::now() < awake_since_ + awake_max; }
+
+bool links_loop::try_blocking_call(std::function<void()> call) {
+  if (polled_loop != this || std::exchange(client_events_, 0) > 1 || !may_block_ || blocking_call_ || !has_spare_time())
+    return false;
+  blocking_call_ = std::move(call);
+  return true;
+}
+
+void links_loop::make_blocking_call() {
+  if (!standby_)
+    standby_.emplace([this](const auto& is_relieved) { run_until(is_relieved, true); }, [this] { alarm_.ring(); });
+  auto call = std::exchange(blocking_call_, nullptr);
+  end_turn();
+  standby_->cover(call);
+  take_turn(false);
 }
 
 void links_loop::work_once() {
-  for (int i = 0; i < steps_max && take(now_); ++i)
-    run_all(now_);
+  help_others();
+  for (int i = 0; i < steps_max && take(now_); ++i) {
+    for (auto* what : now_) {
+      run_one(what);
+      // A socket that comes and goes between two of these calls is never told that it has left.
+      handle_internal_events();
+      help_others();
+    }
+    now_.clear();
+  }
   send();
   timers_.arm();
   handle_internal_events();
   dead_.clear();
+  has_socket_changes_ = false;
+}
+
+void links_loop::help_others() {
+  while (!unwoken_.empty()) {
+    auto* other = unwoken_.back();
+    unwoken_.pop_back();
+    running_loop = other;
+    if (!other->work_as_helper(*this))
+      other->alarm_.ring();
+    running_loop = this;
+  }
+}
+
+bool links_loop::work_as_helper(const links_loop& helper) {
+  std::unique_lock turn{turn_, std::try_to_lock};
+  if (!turn)
+    return false;
+  for (; helper.has_spare_time() && take(now_); now_.clear())
+    for (auto* what : now_)
+      run_one(what);
+  timers_.arm();
+  return !has_socket_changes_ && fall_asleep();
 }
 
 bool links_loop::take(work& to) {
@@ -81,23 +168,14 @@ bool links_loop::take(work& to) {
   return !to.empty();
 }
 
-void links_loop::run_all(work& x) {
-  for (auto* what : x) {
-    auto result = what->resume(this, messages_max_);
-    if (fast_)
-      fast_->on_resumed(what);
-    switch (result) {
-    case caf::resumable::resume_later:
-      ready_.push_back(what);
-      break;
-    case caf::resumable::shutdown_execution_unit:
-      break;
-    default:
-      caf::intrusive_ptr_release(what);
-    }
-    handle_internal_events(); // A socket that comes and goes between two of these calls is never told that it has left.
-  }
-  x.clear();
+void links_loop::run_one(caf::resumable* what) {
+  auto result = what->resume(this, messages_max_);
+  if (fast_)
+    fast_->on_resumed(what);
+  if (result == caf::resumable::resume_later)
+    ready_.push_back(what);
+  else if (result != caf::resumable::shutdown_execution_unit)
+    caf::intrusive_ptr_release(what);
 }
 
 void links_loop::send_later(wide_scribe& x) { to_send_.emplace_back(&x); }

@@ -1,6 +1,6 @@
 #include "actors/loop/loop_timers.hpp"
 
-#include <caf/io/network/default_multiplexer.hpp>
+#include "actors/loop/links_loop.hpp"
 
 #include <sys/timerfd.h>
 
@@ -20,8 +20,8 @@ int checked(int result, const char* call) {
 
 } // namespace
 
-loop_timers::loop_timers(caf::io::network::default_multiplexer& loop)
-    : event_handler(loop, checked(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC), "timerfd_create")) {
+loop_timers::loop_timers(links_loop& loop)
+    : event_handler(loop, checked(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC), "timerfd_create")), loop_(loop) {
   activate();
 }
 
@@ -41,6 +41,7 @@ void loop_timers::arm() {
 }
 
 void loop_timers::handle_event(caf::io::network::operation) {
+  loop_.on_event();
   rings_ = true;
   for (auto now = clock::now(); !timers_.empty() && timers_.begin()->first <= now; timers_.erase(timers_.begin())) {
     auto& [to, what] = timers_.begin()->second;

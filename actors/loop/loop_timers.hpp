@@ -12,12 +12,14 @@
 
 namespace crema {
 
+class links_loop;
+
 /// For the thread of its loop only.
 class loop_timers final : public caf::io::network::event_handler {
 public:
   using clock = std::chrono::steady_clock;
 
-  explicit loop_timers(caf::io::network::default_multiplexer& loop);
+  explicit loop_timers(links_loop& loop);
 
   /// It is dropped if the actor is gone by then.
   void add(clock::time_point due, caf::weak_actor_ptr to, caf::message what);
@@ -33,6 +35,7 @@ private:
     caf::weak_actor_ptr to;
     caf::message what;
   };
+  links_loop& loop_;
   std::multimap<clock::time_point, timer> timers_;
   std::optional<clock::time_point> armed_; // What the kernel was told last.
   bool rings_ = false;                     // Until it is told something again.

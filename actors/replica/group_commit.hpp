@@ -44,6 +44,7 @@ public:
         written_(std::move(written)) {}
 
   storage::store& store() const { return *store_; }
+  const std::shared_ptr<storage::store>& shared_store() const { return store_; }
   /// All reads and writes of objects go through this cache.
   storage::cached_store& objects() { return objects_; }
   storage::write_batch& batch() const { return batch_; }

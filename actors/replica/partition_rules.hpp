@@ -112,6 +112,10 @@ public:
   /// True if catch-ups or waiting requests can continue. go_on() runs some of them, off the lane, and may write.
   virtual bool has_paused() const = 0;
   virtual void go_on() = 0;
+  /// True if the records have come from the disk that a request waits for. resume_loaded() runs such requests as if
+  /// they had just arrived.
+  virtual bool has_loaded() const = 0;
+  virtual void resume_loaded() = 0;
   /// @pre the batch is written.
   virtual void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) = 0;
 };

@@ -1,5 +1,6 @@
 // The message handlers of the replica actor.
 #include "actors/errors.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/replica/replica_state.hpp"
 
 #include <fmt/format.h>
@@ -172,6 +173,8 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
   st.work->wait_with(told_by<store_has_room>(self));
   return behavior_of<replica_messages>(
       [self](replica_batch& batch) {
+        if (!unpack_or_log(*self->state.env, batch))
+          return;
         if (answer_pieces::is_piece_of_large(batch))
           self->leave_lane_for(replica_state::away_for);
         auto is_whole = self->state.pieces.receive(*self, *self->state.env, batch);

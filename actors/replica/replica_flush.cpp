@@ -1,5 +1,6 @@
 // When a replica writes what it has collected, has it synced, and sends its answers.
 #include "actors/errors.hpp"
+#include "actors/loop/links_loop.hpp"
 #include "actors/replica/replica_state.hpp"
 
 #include <algorithm>
@@ -97,6 +98,18 @@ void resume_paused(replica_self self) {
   });
 }
 
+void resume_loaded(replica_self self) {
+  if (!self->state.work->has_loaded() || std::exchange(self->state.resumes_loaded, true))
+    return;
+  self->state.jobs.run<needs::writable_store>([self] {
+    self->state.resumes_loaded = false;
+    self->state.work->set_on_lane(self->on_loop());
+    if (!self->state.stops)
+      self->state.work->resume_loaded();
+    want_flush(self);
+  });
+}
+
 } // namespace
 
 shard::answer_fn answers(replica_self self) {
@@ -116,6 +129,7 @@ void on_reminder(replica_self self) {
   auto is_over = [now = st.env->own_time()](auto due) { return due && now >= *due; };
   if (is_over(st.paused.due()))
     end_pause(st);
+  resume_loaded(self);
   if (is_over(st.work->flush_due()))
     return want_flush(self);
   want_reminder(self);
@@ -129,7 +143,9 @@ void do_flush(replica_self self) {
   send_all(self);
   auto routine = st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
   if (done.ok() && st.work->needs_sync())
-    st.work->begin_sync(told_by<store_has_synced>(self));
+    st.work->begin_sync(told_by<store_has_synced>(self), [self](std::function<void()> sync) {
+      return self->on_loop() && self->loop()->try_blocking_call(std::move(sync));
+    });
   if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.
     st.senders.clear();
   if (done.ok())

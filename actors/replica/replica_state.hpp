@@ -66,6 +66,7 @@ struct replica_state : private replica_jobs::host {
 
   // Flushes and timers.
   bool flush_pending = false, reminder_pending = false;
+  bool resumes_loaded = false;         ///< A job waits to resume the requests whose records have been loaded.
   bool ticks = false;                  ///< A primary_tick is scheduled.
   std::optional<time_point> next_tick; ///< When the next periodic sync is due.
   uint64_t synced_batches = 0;         ///< The value of shard::batches() at the last periodic sync.

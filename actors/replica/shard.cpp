@@ -72,6 +72,7 @@ void shard::keep_failure(const storage::status& what) {
 }
 
 void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
+  ++ops_since_sync_;
   if (op.what != replica_op::kind::run || op.data.size() < large_bytes())
     return run(source, op, answer);
   turn_.begin([this, source, large = std::move(op)](const answer_fn& later) mutable { run(source, large, later); },
@@ -148,14 +149,19 @@ bool shard::answer_at_once(size_t source, const replica_op& op, const answer_fn&
 void shard::prefetch(const std::vector<replica_op>& ops) {
   if (ops.size() < 2)
     return;
-  std::vector<storage::store::key_ref> keys;
+  std::vector<storage::store::key_ref> keys, read_by_writes;
   keys.reserve(ops.size());
   for (const auto& op : ops) {
     keys.push_back({op.vnode(), op.key});
-    if (const auto* rules = op.what == replica_op::kind::run ? rules_of(op.bucket) : nullptr)
+    const auto* rules = op.writes() ? rules_of(op.bucket) : nullptr;
+    if (rules != nullptr && op.what == replica_op::kind::run)
       rules->expect(op);
+    else if (rules != nullptr && (rules->reads_first(op) || is_convergent(op.bucket)))
+      if (const auto* at = vnodes_.get(op.vnode()))
+        read_by_writes.push_back({at->node.id(), op.key});
   }
   commit_.objects().prefetch(keys);
+  commit_.objects().read_ahead(std::move(read_by_writes));
 }
 
 bool shard::may_take_long(const replica_op& op) const {
@@ -181,17 +187,22 @@ storage::status shard::write_and_answer(const answer_fn& answer) {
   return {};
 }
 
-void shard::begin_sync(const std::function<void(storage::status)>& done) {
+void shard::begin_sync(const std::function<void(storage::status)>& done, const try_call_fn& try_on_lane) {
+  constexpr std::chrono::milliseconds quick_sync_max{2};
   commit_.begin_sync();
   probes_disk_ = false;
   tell_partitions([](own_partitions& x) { x.on_sync(); });
   auto since = env_->own_time();
   env_->shared.write().leases.begin_sync(since);
-  commit_.store().sync_later([env = env_, since, done](storage::status synced) {
-    // On the store's thread: a shard that is busy is no disk that hangs.
+  auto on_end = [env = env_, since, done](storage::status synced) {
+    // On the thread of the sync: a shard that is busy is no disk that hangs.
     env->shared.write().leases.end_sync(since, env->own_time());
     done(std::move(synced));
-  });
+  };
+  // Other requests would have to wait for the lane.
+  auto is_alone = std::exchange(ops_since_sync_, 0) <= 1 && env_->shared->leases.last_sync_time() < quick_sync_max;
+  if (!is_alone || !try_on_lane || !try_on_lane([store = commit_.shared_store(), on_end] { on_end(store->sync()); }))
+    commit_.store().sync_later(on_end);
 }
 
 void shard::on_synced(const answer_fn& answer) {

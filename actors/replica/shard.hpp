@@ -79,8 +79,11 @@ public:
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer);
   /// True if step 4 is due. False during a sync, and while a batch is stalled, because a sync would not cover it.
   bool needs_sync() const;
+  /// Takes over a short blocking call, or returns false.
+  using try_call_fn = std::function<bool(std::function<void()> call)>;
   /// Starts step 4 in the background. `done` is called from any thread, and the caller must then call on_synced().
-  void begin_sync(const std::function<void(storage::status)>& done);
+  /// @param try_on_lane is offered the sync of a lone write to a quick disk, which saves two switches of threads.
+  void begin_sync(const std::function<void(storage::status)>& done, const try_call_fn& try_on_lane = {});
   void on_synced(const answer_fn& answer);
   bool syncing() const { return commit_.syncing(); }
   // Strong partitions, whose replicas exchange log messages.
@@ -97,6 +100,11 @@ public:
   /// See own_partitions and key_turns for these two.
   bool has_paused() const;
   void go_on(const answer_fn& answer);
+  /// As in own_partitions.
+  bool has_loaded() const;
+  void resume_loaded() {
+    tell_partitions([](own_partitions& x) { x.resume_loaded(); });
+  }
   /// The earliest own_partitions::flush_due, on the clock of node_env::own_time.
   std::optional<lease_instant> flush_due() const;
   bool has_primaries() const { return !vnodes_.ring().roles.empty(); }
@@ -186,6 +194,7 @@ private:
     uint64_t written; // The report is released once the disk has reached this point.
   };
   std::optional<waiting_report> report_;
+  size_t ops_since_sync_ = 0;
   bool probes_disk_ = false;                // A sync is due only to measure the disk.
   long_turn turn_{commit_, env_->own_time}; // Last, because a paused turn refers to all the rest.
 };

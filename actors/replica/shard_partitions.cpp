@@ -71,6 +71,12 @@ void shard::cancel_for(const protocol::ring_ptr& next, const answer_fn& answer) 
   });
 }
 
+bool shard::has_loaded() const {
+  auto loaded = false;
+  tell_partitions([&loaded](const own_partitions& x) { loaded = loaded || x.has_loaded(); });
+  return loaded;
+}
+
 void shard::go_on(const answer_fn& answer) {
   convergent_.turns().go_on(answer);
   auto has_more = false;

@@ -88,6 +88,11 @@ public:
     std::lock_guard lock{mutex_};
     syncs_.erase(syncs_.find(since));
     pace_.on_sync(since, now);
+    last_sync_time_ = now - since;
+  }
+  std::chrono::nanoseconds last_sync_time() const {
+    std::lock_guard lock{mutex_};
+    return last_sync_time_;
   }
   bool probe_is_due(lease_instant now) {
     std::lock_guard lock{mutex_};
@@ -129,6 +134,7 @@ private:
   std::vector<uint64_t> taken_; // By replica.
   std::multiset<lease_instant> syncs_;
   protocol::disk_pace pace_;
+  std::chrono::nanoseconds last_sync_time_ = std::chrono::nanoseconds::max(); // Unknown at first.
   std::map<node_id, protocol::sync_times> sync_times_; // Disk sync latencies that peers have reported.
   std::set<node_id> leaving_;
   std::optional<protocol::strong::node_leases> leases_;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "storage/files.hpp"
-#include "storage/worker_thread.hpp"
+#include "storage/worker_pool.hpp"
 
 #include <functional>
 #include <string>
@@ -22,7 +22,7 @@ private:
 
   std::string path_;
   storage::descriptor file_;
-  storage::worker_thread thread_; // Last, because it uses the other members.
+  storage::worker_pool thread_{"crema-probe"}; // Last, because it uses the other members.
 };
 
 } // namespace crema

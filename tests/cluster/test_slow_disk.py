@@ -5,6 +5,7 @@ import pathlib
 import subprocess
 import unittest
 
+import resp
 from harness import SANITIZED, ClusterCase, wait_until
 
 BUCKETS = [{"name": "synced", "db": 0, "n": 1, "r": 1, "w": 1, "durability": "fsync"},
@@ -37,6 +38,21 @@ class SlowDisk(ClusterCase):
                 self.assertEqual(client.ask("APPEND", "k", "x", timeout=40), count + 1)
             finally:
                 hold.unlink()
+
+    def test_a_lane_that_syncs_by_itself_serves_on_when_the_disk_hangs(self):
+        cluster = self.cluster(1, buckets=BUCKETS, start=False, timeouts={"write_ms": 60_000})
+        hold, node = self.start_with_hold(cluster)["n1"], cluster["n1"]
+        self.assertEqual(node.ask("SET", "other", "v", db=1), "OK")
+        with node.client(60, db=0) as writer, node.client(db=1) as reader:
+            for _ in range(5):  # The lane takes the sync of a lone write only if the last one was quick.
+                for _ in range(20):
+                    self.assertEqual(writer.call("SET", "k", "old"), "OK")
+                hold.touch()
+                writer.socket.sendall(resp.encode(("SET", "k", "new")))
+                wait_until(lambda: node.ask("GET", "k") == b"new", 5, "it is written, and waits for the disk")
+                self.assertEqual(reader.call("GET", "other"), b"v")
+                hold.unlink()
+                self.assertEqual(writer.read_reply(), "OK")
 
     def test_reads_and_other_buckets_go_on(self):
         cluster = self.cluster(1, buckets=BUCKETS, start=False, timeouts={"write_ms": 60_000})

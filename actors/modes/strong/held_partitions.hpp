@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/primary/round_pace.hpp"
 #include "protocol/modes/strong/primary_spread.hpp"
+#include "protocol/modes/strong/tick_schedule.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -45,6 +46,7 @@ struct held_partition {
   vnode_id id;
   strong_store store;
   std::optional<protocol::strong::partition> partition;
+  protocol::strong::tick_schedule::entry ticks;
   bool busy = false;        ///< It is in held_partitions::busy.
   bool in_round = false;    ///< It has written in the last round.
   bool has_waiters = false; ///< It is counted as a partition with blocked clients.
@@ -57,7 +59,11 @@ struct held_partitions {
     auto found = by_id.find(id);
     return found != by_id.end() ? found->second : nullptr;
   }
+  /// The next tick visits the partition.
+  void note_event(held_partition& x) { ticks.on_event(x.id, x.ticks); }
+  /// So does the next flush.
   void wake(held_partition& x) {
+    note_event(x);
     if (!std::exchange(x.busy, true))
       busy.push_back(&x);
   }
@@ -65,6 +71,7 @@ struct held_partitions {
   std::map<vnode_id, std::unique_ptr<held_partition>> all;
   boost::unordered_flat_map<vnode_id, held_partition*, std::hash<vnode_id>> by_id; ///< A faster index of `all`.
   std::vector<held_partition*> busy; ///< These have collected something, or await something.
+  protocol::strong::tick_schedule ticks;
   std::map<bucket_id, protocol::strong::request_origins> origins;
   protocol::strong::primary_spread spread;
   std::map<bucket_id, protocol::strong::client_zone> client_zones;

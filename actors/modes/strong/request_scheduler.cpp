@@ -21,18 +21,6 @@ using protocol::strong::client_command;
 
 namespace {
 
-/// A read that would take long is left to the primary's ordinary path.
-template <class Read>
-std::optional<protocol::strong::reply> unless_long(const Read& read) {
-  try {
-    return read();
-  } catch (const script_runner::too_long&) {
-    return std::nullopt;
-  } catch (const strong_store::not_loaded&) {
-    return std::nullopt;
-  }
-}
-
 /// Loads the cached values of a pipeline side by side. The first argument of nearly every command is its key.
 void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protocol::strong::request& what) {
   if (!what.together)
@@ -139,6 +127,8 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
   if (op.what == replica_op::kind::run && !resent_.admit(op.request_id(), op.copy_number(), now))
     return context_.refuse(source, op, errc::late, "the request has been sent again", answer);
   auto* x = held_.find(op.vnode());
+  if (x != nullptr)
+    held_.note_event(*x);
   if (op.what == replica_op::kind::follower_read && x != nullptr)
     return has_time(now) ? follower_read(source, op, *x, answer)
                          : context_.refuse(source, op, errc::behind, "it has no time for this read", answer);
@@ -170,8 +160,13 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
     sliced_.cancel(x->id);
   }
   prefetch_keys(context_.objects(), x->id, command.what);
-  if (!read_committed(command, *x, now, answer))
-    admit({x->id, std::move(command), *bytes, now}, *x, now);
+  storage::pending_loads loads;
+  if (read_committed(command, *x, now, answer, loads))
+    return;
+  if (loads.empty())
+    return admit({x->id, std::move(command), *bytes, now}, *x, now);
+  loads_.push_back({command.id, x->id, std::move(loads)});
+  wait({x->id, std::move(command), *bytes, now}, wait_reason::record);
 }
 
 void request_scheduler::admit(waiting_request request, held_partition& x, lease_instant now) {
@@ -248,7 +243,7 @@ sliced_requests::outcome request_scheduler::try_inline(waiting_request& request,
     reason = wait_reason::sliced_request;
   } catch (const strong_store::not_loaded& record) {
     request.needs_slices = ++request.loads == loads_max;
-    loads_.push_back({request.command.id, record.loading});
+    loads_.push_back({request.command.id, x.id, record.loads});
     reason = wait_reason::record;
   }
   inline_since_.reset();
@@ -349,7 +344,7 @@ void request_scheduler::run_line(held_partition& x, bool on_lane) {
 }
 
 bool request_scheduler::has_ready() const {
-  if (transactions_.has_large_messages() || (!loads_.empty() && loads_.front().is_done()))
+  if (transactions_.has_large_messages())
     return true;
   if (std::any_of(held_.busy.begin(), held_.busy.end(), [this](const auto* x) { return may_step(*x, true); }))
     return true;
@@ -370,8 +365,6 @@ bool request_scheduler::may_resume(const running& x, lease_instant now) const {
 void request_scheduler::go_on() {
   transactions_.send_large_messages();
   turn_began_.reset();
-  for (; !loads_.empty() && loads_.front().is_done(); loads_.pop_front())
-    waiting_.release(loads_.front().by, wait_reason::record);
   if (!sliced_.empty()) {
     auto& x = *next_after(sliced_.all(), last_slice_)->second;
     if (auto now = context_.env().own_time(); review(x, now) && may_resume(x, now)) {
@@ -386,11 +379,22 @@ void request_scheduler::go_on() {
     run_line(*held_.find(next_after(lines, last_line_)->first), false);
 }
 
+/// Requests for which the turn has no time left stay in their lines, for go_on().
+void request_scheduler::resume_loaded() {
+  std::set<vnode_id> partitions;
+  for (; has_loaded(); loads_.pop_front()) {
+    waiting_.release(loads_.front().by, wait_reason::record);
+    partitions.insert(loads_.front().partition);
+  }
+  for (auto id : partitions)
+    if (waiting_.has_line(id))
+      run_line(*held_.find(id), context_.on_lane());
+}
+
 std::optional<lease_instant> request_scheduler::poll_due() const {
   if (loads_.empty() && !transactions_.awaits_disk())
     return transactions_.next_group_due();
-  return !loads_.empty() && loads_.front().is_done() ? lease_instant{}
-                                                     : context_.env().own_time() + std::chrono::microseconds{250};
+  return has_loaded() ? lease_instant{} : context_.env().own_time() + std::chrono::microseconds{250};
 }
 
 /// The request ends a little before its coordinator gives up, so that its client learns that nothing was done.
@@ -434,15 +438,15 @@ void request_scheduler::cancel_if(const std::function<bool(vnode_id)>& term_ends
     answers_.refuse(x, errc::late, why);
 }
 
-void request_scheduler::on_time(lease_instant now) {
+void request_scheduler::on_time(const std::vector<held_partition*>& visited, lease_instant now) {
   const auto& config = context_.env().config;
   resent_.forget(now - primary_timeout(config) - late_after(config));
   for (const auto& x : waiting_.take_overdue(now))
     answers_.refuse_overdue(x, now);
   transactions_.on_time();
   auto has_ended = [this](auto request) { return waiting_.find(request) == nullptr; };
-  for (const auto& [id, x] : held_.all)
-    if (x->primary() != nullptr && !is_paused(id)) {
+  for (auto* x : visited)
+    if (x->primary() != nullptr && !is_paused(x->id)) {
       x->primary()->locks().remove_waiters_if(has_ended);
       if (x->primary()->home().give_up_if(has_ended))
         held_.wake(*x);
@@ -466,47 +470,6 @@ void request_scheduler::on_time(lease_instant now) {
 void request_scheduler::on_flush(const answer_fn& answer) {
   turn_began().reset();
   answers_.flush(answer);
-}
-
-bool request_scheduler::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
-  auto* x = held_.find(op.vnode());
-  if (x == nullptr || x->primary() == nullptr || op.what != replica_op::kind::run)
-    return false;
-  auto what = protocol::strong::decode_request(op.data);
-  return what && read_committed({{source, op.request, op.from}, op.request_id(), std::move(*what)}, *x,
-                                context_.env().own_time(), answer);
-}
-
-bool request_scheduler::read_committed(const client_command& command, held_partition& x, lease_instant now,
-                                       const answer_fn& answer) {
-  if (!read_only(command.what) || !has_time(now))
-    return false;
-  inline_budget budget{x.store};
-  auto reply =
-      unless_long([&] { return x.primary()->read_committed(command.what, wall_time_of(context_.env()), now, budget); });
-  if (!reply || x.store.has_failed())
-    return false;
-  ++ran_;
-  held_.origins[x.id.bucket].count(command.from.node, now);
-  answer(command.from.source, answer_of(*x.primary(), {command.from, protocol::strong::encode(*reply)}, now));
-  return true;
-}
-
-void request_scheduler::follower_read(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer) {
-  auto request = protocol::strong::decode_request(op.data);
-  inline_budget budget{x.store};
-  auto reply = unless_long([&] {
-    return request ? x.partition->follower_read(*request, op.committed(), wall_time_of(context_.env()), budget)
-                   : std::nullopt;
-  });
-  if (!reply || x.store.has_failed())
-    return context_.refuse(source, op, errc::behind, "only the primary can tell", answer);
-  ++follower_reads_;
-  replica_answer a;
-  a.request = op.request;
-  a.what = replica_answer::kind::ran;
-  a.data = protocol::strong::encode(*reply);
-  answer(source, std::move(a));
 }
 
 } // namespace crema

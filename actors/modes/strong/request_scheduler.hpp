@@ -50,7 +50,11 @@ public:
   bool has_ready() const;
   /// Runs one slice of a long request, and some of those that wait. @pre the shard is off its lane.
   void go_on();
-  /// The time at which has_ready() may become true without an event. The loading thread does not wake the shard.
+  /// As in own_partitions.
+  bool has_loaded() const { return !loads_.empty() && loads_.front().records.have_ended(); }
+  void resume_loaded();
+  /// The time at which has_ready() or has_loaded() may become true without an event. The loading thread does not wake
+  /// the shard.
   std::optional<lease_instant> poll_due() const;
   /// True while a request of the partition is between two slices. Nothing else may change its keys then.
   bool is_paused(vnode_id id) const { return sliced_.find(id) != nullptr; }
@@ -59,7 +63,7 @@ public:
   void release_attempts(held_partition& x);
   /// Gives up all requests of the partitions whose terms end. Their coordinators send them again.
   void cancel_if(const std::function<bool(vnode_id)>& term_ends);
-  void on_time(lease_instant now);
+  void on_time(const std::vector<held_partition*>& visited, lease_instant now);
   /// Sends the answers that no primary has given, and begins a new turn.
   void on_flush(const answer_fn& answer);
   bool owes_answers() const { return !waiting_.empty() || !sliced_.empty() || !answers_.empty(); }
@@ -73,8 +77,8 @@ private:
   using running = sliced_requests::running;
   struct load {
     protocol::strong::request_id by;
-    std::shared_future<void> done;
-    bool is_done() const { return done.wait_for(std::chrono::seconds{0}) == std::future_status::ready; }
+    vnode_id partition;
+    storage::pending_loads records;
   };
 
   void admit(waiting_request request, held_partition& x, lease_instant now);
@@ -101,15 +105,16 @@ private:
 
   void follower_read(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer);
   /// @returns whether the primary has answered, with what is committed already.
+  /// @param loads receives the loads of the records for whose lack it has not.
   bool read_committed(const protocol::strong::client_command& command, held_partition& x, lease_instant now,
-                      const answer_fn& answer);
+                      const answer_fn& answer, storage::pending_loads& loads);
 
   shard_context context_;
   held_partitions& held_;
   transaction_service transactions_{context_, held_};
   protocol::strong::resent_requests resent_;
   protocol::strong::waiting_requests waiting_;
-  std::deque<load> loads_; // In the order in which the store loads their records.
+  std::deque<load> loads_; // In the order in which the store begins to load their records.
   scheduler_answers answers_{context_, held_, waiting_, sliced_};
   script_runner scripts_;
   std::optional<lease_instant> turn_began_,

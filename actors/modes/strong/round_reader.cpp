@@ -26,9 +26,9 @@ void round_reader::run(part x, const answer_fn& answer) {
   auto told = read_all(x);
   if (!told)
     return context_.refuse(x.source, x.op, told.error().why, std::move(told.error().text), answer);
-  if (x.loads > 0 && ++x.tries == tries_max)
+  if (!x.loads.empty() && ++x.tries == tries_max)
     return context_.refuse(x.source, x.op, errc::late, "the read needs many records from the disk", answer);
-  if (x.loads > 0)
+  if (!x.loads.empty())
     return wait(loading_, std::move(x), answer);
   replica_answer a;
   a.request = x.op.request;
@@ -45,7 +45,7 @@ result<std::string> round_reader::read_all(part& x) {
   auto bytes_max = x.op.from == env.self ? size_t{8} << 20 : size_t{512} << 10;
   auto wall = wall_time_of(env);
   x.tried = env.own_time();
-  x.loads = 0;
+  x.loads = {};
   protocol::byte_reader in{x.op.data};
   std::string told;
   told.reserve(usual_bytes);
@@ -55,7 +55,7 @@ result<std::string> round_reader::read_all(part& x) {
   command.no_touch = in.u8() != 0;
   auto& args = command.commands.emplace_back();
   auto is_counted = x.tries > 0;
-  for (auto began = units_; in.left() > 0 && x.loads < loads_max;) {
+  for (auto began = units_; in.left() > 0 && x.loads.size() < loads_max;) {
     auto what = protocol::strong::round_question::read(in);
     auto count = in.varint();
     args.resize(std::min<uint64_t>(count, in.left() + 1));
@@ -81,6 +81,7 @@ result<void> round_reader::read_one(part& x, const protocol::strong::round_quest
   std::optional<protocol::strong::stamped_reply> found;
   auto has_command = !command.commands.front().empty();
   if (has_command && at != nullptr) {
+    held_.note_event(*at);
     inline_budget budget{at->store};
     try {
       auto permit = what.is_permitted ? std::optional{what.known} : std::nullopt;
@@ -89,12 +90,11 @@ result<void> round_reader::read_one(part& x, const protocol::strong::round_quest
       units_ += budget.spent();
       return fail(errc::late, "the read takes long");
     } catch (const strong_store::not_loaded& record) {
-      x.loaded = record.loading;
-      ++x.loads;
+      x.loads.add(record.loads);
     }
     units_ += budget.spent();
   }
-  if (x.loads > 0)
+  if (!x.loads.empty())
     return {};
   if (has_command && (at == nullptr || !found || at->store.has_failed()))
     return fail(what.is_permitted ? errc::behind : errc::late, "a key may be changing");
@@ -138,9 +138,7 @@ round_reader::part round_reader::take_first(std::deque<part>& queue) {
   return x;
 }
 
-bool round_reader::has_loaded() const {
-  return !loading_.empty() && loading_.front().loaded.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
-}
+bool round_reader::has_loaded() const { return !loading_.empty() && loading_.front().loads.have_ended(); }
 
 void round_reader::on_flush(const answer_fn& answer) {
   turn_began_ = units_;

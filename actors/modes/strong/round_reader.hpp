@@ -7,7 +7,6 @@
 #include "protocol/modes/strong/reads/round_part.hpp"
 
 #include <deque>
-#include <future>
 
 namespace crema {
 
@@ -29,8 +28,7 @@ private:
     replica_op op;
     lease_instant tried{};
     unsigned tries = 0;
-    size_t loads = 0;                  // The records that the last try has asked for.
-    std::shared_future<void> loaded{}; // The last of those. The store loads them in order.
+    storage::pending_loads loads{}; // The records that the last try has asked for.
   };
 
   void run(part x, const answer_fn& answer);

@@ -2,8 +2,6 @@
 
 #include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
-#include "protocol/modes/strong/primary_choice.hpp"
-#include "protocol/planted.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 
 #include <algorithm>
@@ -39,6 +37,7 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
                                   const protocol::dot_clock& logged) {
   auto& x = *(held_.all[id] = std::make_unique<held_partition>(context_, id));
   held_.by_id[id] = &x;
+  held_.note_event(x);
   x.partition.emplace(context_.env().self, context_.env().shared->leases, x.store, saved, has_all, logged.ranges());
   const auto& config = context_.env().config;
   auto& settings = x.partition->settings();
@@ -123,6 +122,7 @@ void strong_rules::on_ring() {
     with_waiters_ -= x->second->has_waiters ? 1 : 0;
     x->second->store.drop();
     held_.by_id.erase(x->first);
+    held_.ticks.remove(x->first, x->second->ticks);
     return held_.all.erase(x);
   };
   for (auto x = held_.all.begin(); x != held_.all.end();)
@@ -174,6 +174,7 @@ void strong_rules::on_ring() {
     }
   }
   sharding_.on_ring();
+  find_partners();
   env.shared.write().leases.with([&](protocol::strong::node_leases& x) { x.on_adopting(env.own_time()); });
 }
 
@@ -280,57 +281,10 @@ void strong_rules::on_link(node_id node, bool linked) {
   if (held_.all.empty())
     return;
   auto now = context_.env().own_time();
-  for (auto& [id, x] : held_.all)
-    x->partition->on_link(node, linked, now);
-}
-
-protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
-  protocol::roles_by_vnode wanted;
-  std::map<node_id, size_t> gained;
-  const auto& env = context_.env();
-  auto now = env.own_time();
-  requests_.on_time(now);
-  if (held_.all.empty())
-    return wanted;
-  auto wall = wall_time_of(env);
-  follow_settings();
-  sharding_.on_time();
-  env.shared.write().budgets.on_tick(now.time_since_epoch());
-  for (const auto& b : context_.ring().buckets)
-    if (b.has_primaries())
-      held_.client_zones[b.id].on_time(held_.origins[b.id].totals(), context_.ring(), now);
   for (auto& [id, x] : held_.all) {
-    x->report_size(env);
-    if (x->partition->settings().budget.is_urgent)
-      eviction_polls_.on_urgent(now);
-    auto is_paused = requests_.is_paused(id);
-    if (!is_paused)
-      x->partition->clean(wall);
-    if (x->partition->is_busy()) // The next partition must not evict for the same excess.
-      x->follow_budget(env);
-    if (auto* primary = x->primary()) {
-      primary->serve_waiters(wall, now, !is_paused);
-      requests_.release_attempts(*x);
-    }
-    x->partition->on_time(now, sender(*x));
-    catch_ups_.look_at(*x);
-    announcer_.look_at(*x);
-    auto chosen = env.self; // A primary does not move for speed alone while it runs a long request.
-    if (x->primary() != nullptr && (leaves || !is_paused)) {
-      auto assigned =
-          planted(protocol::bug::primaries_follow_clients) ? std::nullopt : held_.spread.assigned(id, env.self, now);
-      auto zone_of_clients = assigned ? std::nullopt : held_.client_zones[id.bucket].name();
-      const protocol::strong::primary_choice choice{context_.ring(), id, env.shared->leases, zone_of_clients};
-      chosen = leaves     ? choice.successor(gained)
-               : assigned ? choice.toward(*assigned)
-                          : choice.best(held_.origins[id.bucket].most_by(now));
-    }
-    if (auto roles = x->partition->proposed_roles(leaves, chosen, now))
-      wanted.emplace(id, std::move(*roles));
-    if (x->partition->is_busy() || x->partition->has_chores() || x->has_waiters != x->has_blocked_clients())
-      held_.wake(*x);
+    x->partition->on_link(node, linked, now);
+    held_.note_event(*x);
   }
-  return wanted;
 }
 
 void strong_rules::answer(const answer_fn& answer) {
@@ -422,6 +376,7 @@ void strong_rules::compare(vnode_id id, const std::string& after, const std::fun
     told.wrong = {x.wrong.begin(), x.wrong.end()};
     done(std::move(told));
   };
+  held_.note_event(*found->second);
   found->second->partition->compare(after, context_.env().own_time(), sender(*found->second), tell);
 }
 

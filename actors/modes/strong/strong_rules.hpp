@@ -55,6 +55,8 @@ public:
     return catch_ups_.is_due() || sharding_.has_work() || !chores_.empty() || requests_.has_ready();
   }
   void go_on() override;
+  bool has_loaded() const override { return requests_.has_loaded(); }
+  void resume_loaded() override { requests_.resume_loaded(); }
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:
@@ -64,6 +66,8 @@ private:
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
+  void find_partners();
+  bool are_partners_well(lease_instant now) const;
   protocol::strong::log_leader::send_fn sender(const held_partition& x) const { return x.sender(context_); }
 
   shard_context context_;
@@ -80,6 +84,7 @@ private:
   change_announcer announcer_{context_};
   bool named_ = false;                // The ring means this node with the disk that it has.
   std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
+  std::set<node_id> partners_;        // The primaries of its partitions, and the backups of those that it leads.
   uint64_t changes_ = 0, taken_over_ = 0, lease_waits_ = 0, damage_findings_ = 0;
   request_scheduler requests_{context_, held_}; // Last, because paused requests refer to all the rest.
 };

@@ -39,13 +39,35 @@ std::string strong_store::read(const std::string& key) {
     constexpr size_t pages_ahead = 64; // A long request is likely to need the next pages of its tree as well.
     auto count = choice == if_cold::pause && place != id_ ? pages_ahead : 1;
     auto loading = context_.store().preload(place, std::string{name}, count);
+    storage::pending_loads loads;
+    loads.add(loading);
+    if (reader_->ahead != nullptr)
+      load_ahead(*reader_->ahead, key, loads);
+    if (cold_loads_ != nullptr) {
+      *cold_loads_ = std::move(loads);
+      return {};
+    }
     if (choice == if_cold::give_up)
-      throw not_loaded{std::move(loading)};
+      throw not_loaded{std::move(loads)};
     sliced_thread::wait_for(loading);
     found = objects.get(place, name);
   }
   check(found->what);
   return std::move(found->object).value_or("");
+}
+
+/// The queue of loads stays short, because the reads of other requests have to wait in it.
+void strong_store::load_ahead(protocol::strong::read_ahead& ahead, const std::string& cold,
+                              storage::pending_loads& loads) {
+  constexpr protocol::tunable<size_t> waiting_max{256, 1, 4};
+  auto room = waiting_max() - std::min(waiting_max(), context_.store().waiting_preloads());
+  ahead.go_on(cold, room, [&](const std::string& wanted) -> std::optional<std::string> {
+    auto [place, name] = locate(wanted);
+    if (auto found = context_.objects().try_get(place, name)) // The request's own read reports any error.
+      return std::move(found->object).value_or("");
+    loads.add(context_.store().preload(place, std::string{name}, 1));
+    return std::nullopt;
+  });
 }
 
 /// A record whose load has ended is read in any case, because it may be too large for the caches.
@@ -99,8 +121,11 @@ void strong_store::scan_keys(const std::string& after, scan_series* series,
     reached = key;
     return visit(key, object);
   });
-  if (!scanned)
-    throw not_loaded{context_.store().preload(id_, reached, preloaded_keys)};
+  if (!scanned) {
+    storage::pending_loads loads;
+    loads.add(context_.store().preload(id_, reached, preloaded_keys));
+    throw not_loaded{std::move(loads)};
+  }
   check(*scanned);
 }
 

@@ -5,6 +5,8 @@
 #include "actors/replica/partition_rules.hpp"
 #include "protocol/modes/strong/eviction/shared_uses.hpp"
 #include "protocol/modes/strong/log/log_store.hpp"
+#include "protocol/modes/strong/primary/read_ahead.hpp"
+#include "storage/pending_loads.hpp"
 
 namespace crema {
 
@@ -17,7 +19,7 @@ public:
     pause,   ///< Ends the slices of the calling sliced_thread until the record is loaded. A scan waits instead.
   };
   struct not_loaded {
-    std::shared_future<void> loading;
+    storage::pending_loads loads; ///< The record, and others that the request is going to need.
   };
 
   strong_store(shard_context context, vnode_id id) : context_(context), id_(id), writer_(context.self()) {}
@@ -47,7 +49,13 @@ public:
   /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
   /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
-  void on_next_read(if_cold choice) { next_read_ = choice; }
+  void on_next_read(if_cold choice, const protocol::strong::request_budget* reader = nullptr) {
+    next_read_ = choice;
+    reader_ = reader;
+    cold_loads_ = nullptr;
+  }
+  /// If the next read() gives up, it returns nothing and passes its loads here instead of throwing.
+  void note_cold_in(storage::pending_loads& loads) { cold_loads_ = &loads; }
   void set_primary(bool is_primary) { is_primary_ = is_primary; }
   /// Stores the use table for the next start.
   void save_uses(protocol::strong::shared_uses& uses);
@@ -63,6 +71,7 @@ public:
 
 private:
   storage::store::key_ref locate(std::string_view name) const;
+  void load_ahead(protocol::strong::read_ahead& ahead, const std::string& cold, storage::pending_loads& loads);
   void scan_keys(const std::string& after, scan_series* series,
                  const std::function<bool(std::string_view, std::string_view)>& visit);
   std::string name_of_uses(size_t piece) const;
@@ -76,6 +85,8 @@ private:
   std::map<std::string, std::shared_future<void>> loading_; // For read_if_loaded().
   size_t use_pieces_ = 0;                                   // The number of stored pieces of the use table.
   if_cold next_read_ = if_cold::wait;
+  const protocol::strong::request_budget* reader_ = nullptr; // Has chosen next_read_, unless that is `wait`.
+  storage::pending_loads* cold_loads_ = nullptr;
   bool failed_ = false, unwritten_ = false, reads_pages_ = false, is_primary_ = false;
 };
 

@@ -58,7 +58,7 @@ bool transaction_service::can_step(const held_partition& x, bool in_turn) const 
   if (found == delayed_.end())
     return true;
   const auto& [loading, loads, needs_turn] = found->second;
-  return needs_turn ? in_turn : loading.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
+  return needs_turn ? in_turn : loading.have_ended();
 }
 
 void transaction_service::step(held_partition& x, bool in_turn) {
@@ -79,7 +79,7 @@ void transaction_service::step(held_partition& x, bool in_turn) {
     delayed_[x.id].needs_turn = true;
   } catch (const strong_store::not_loaded& record) {
     auto& own = delayed_[x.id];
-    own.loading = record.loading;
+    own.loading = record.loads;
     own.needs_turn = ++own.loads >= loads_max;
   }
 }

@@ -4,8 +4,6 @@
 
 #include "actors/modes/strong/held_partitions.hpp"
 
-#include <future>
-
 namespace crema {
 
 class transaction_service {
@@ -36,7 +34,7 @@ public:
 
 private:
   struct delay {
-    std::shared_future<void> loading;
+    storage::pending_loads loading;
     unsigned loads = 0;
     bool needs_turn = false;
   };

@@ -27,6 +27,15 @@ caf::node_id fake_node_id(size_t node) {
   return caf::make_node_id(static_cast<uint32_t>(node + 1), host);
 }
 
+/// The network looks into batches, and reports those that are malformed.
+bool unpack_batch_in(caf::message& m) {
+  if (m.match_elements<relayed_batch>())
+    return unpack(m.get_mutable_as<relayed_batch>(0).message);
+  if (m.match_elements<replica_batch>())
+    return unpack(m.get_mutable_as<replica_batch>(0));
+  return !m.match_elements<answer_batch>() || unpack(m.get_mutable_as<answer_batch>(0));
+}
+
 /// No transport repeats a batch, and these operations rely on that. A second put would get a second dot. A run that has
 /// changed nothing keeps no reply, so its twin could take effect. Coordinators number the copies that they send again.
 bool must_arrive_once(const caf::message& m) {
@@ -295,6 +304,8 @@ std::optional<caf::message> network::as_received(size_t from, size_t to, const c
     caf::binary_deserializer in{system_, bytes};
     error = in(received);
   }
+  if (!error && !unpack_batch_in(received))
+    error = caf::sec::invalid_argument;
   if (!error)
     return received;
   host_.on_malformed(from, to, sent, system_.render(error));

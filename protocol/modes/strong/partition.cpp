@@ -241,7 +241,16 @@ void partition::on_time(lease_instant now, const send_fn& send) {
   primary_->on_time(now, send);
 }
 
-/// A tick visits all partitions of a shard, so it leaves most expired fields to the chores.
+bool partition::needs_ticks() const {
+  auto evicts = parts_.settings.budget.bytes != 0 && counts().value_or(partition_counts{}).keys > 0;
+  if (evicts || stage() != bucket_stage::serving || copy_source_ || roles().in_sync != parts_.place.owners)
+    return true;
+  if (!primary_)
+    return roles().primary == parts_.self;
+  return !primary_->serves() || primary_->has_waiters() || !primary_->locks().empty() || !primary_->home().empty();
+}
+
+/// A tick may visit all partitions of a shard, so it leaves most expired fields to the chores.
 void partition::clean(wall_time wall) {
   constexpr tunable<size_t> fields_max{20, 1, 2};
   if (parts_.settings.budget.cutoff)

@@ -74,6 +74,8 @@ public:
   static bool reads_for(const log_message& m);
   void on_link(node_id node, bool linked, lease_instant now);
   void on_time(lease_instant now, const send_fn& send);
+  /// False if the partition only waits for events, deadlines of keys and timers that may be late (tick_schedule.hpp).
+  bool needs_ticks() const;
   /// Called at each tick. Begins the chores, and on a primary frees garbage.
   void clean(wall_time wall);
   /// See primary::do_chores. A backup only drops due entries and recounts. A step may take long.

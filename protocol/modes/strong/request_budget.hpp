@@ -8,6 +8,8 @@
 
 namespace crema::protocol::strong {
 
+class read_ahead;
+
 /// By itself it has no limit.
 class request_budget : public work_meter {
 public:
@@ -15,6 +17,10 @@ public:
 
   /// Called before each read from the store.
   virtual void before_read() {}
+  /// The same for a reader that asks lacks_record() afterwards. A cold record may then look absent, which is cheaper
+  /// than an exception.
+  virtual void before_checked_read() { before_read(); }
+  virtual bool lacks_record() const { return false; }
   /// True if the request runs in slices.
   virtual bool may_pause() const { return false; }
   /// Lets others run until the request's next slice. @returns false if the request cannot be paused.
@@ -26,6 +32,8 @@ public:
     if (!std::exchange(is_closed_, true))
       on_close();
   }
+
+  read_ahead* ahead = nullptr; ///< Knows the further reads of the running request. May be null.
 
 protected:
   virtual void on_work(uint64_t /*units*/) {}

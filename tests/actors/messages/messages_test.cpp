@@ -24,7 +24,14 @@ T round_trip(caf::actor_system& system, const T& x) {
   EXPECT_FALSE(source(back));
   EXPECT_EQ(back.size(), 1U);
   EXPECT_TRUE(back.match_element<T>(0));
-  return back.match_element<T>(0) ? back.get_as<T>(0) : T{};
+  auto y = back.match_element<T>(0) ? back.get_as<T>(0) : T{};
+  if constexpr (std::is_same_v<T, replica_batch> || std::is_same_v<T, answer_batch>) {
+    EXPECT_TRUE(batch_items(y).empty()) << "the broker decodes no items";
+    EXPECT_TRUE(unpack(y));
+  } else if constexpr (std::is_same_v<T, relayed_batch>) {
+    EXPECT_TRUE(unpack(y.message));
+  }
+  return y;
 }
 
 class Messages : public testing::Test {
@@ -180,6 +187,16 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   EXPECT_EQ(fields(answers[0]), fields(y.answers[0]));
   EXPECT_EQ(fields(answers[1]), fields(y.answers[1]));
   EXPECT_TRUE(answers[0].has_crossed && !answers[1].has_crossed);
+}
+
+TEST_F(Messages, CarryTheSameOperationsIfTheSenderHasPackedThem) {
+  replica_batch x;
+  x.ops = operations();
+  pack(x);
+  EXPECT_TRUE(x.ops.empty());
+  EXPECT_EQ(encode(round_trip(system_, x).ops), encode(operations()));
+  x.packed->pop_back();
+  EXPECT_FALSE(unpack(x));
 }
 
 TEST_F(Messages, CarryProbesAndProgress) {

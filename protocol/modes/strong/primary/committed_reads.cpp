@@ -2,6 +2,7 @@
 
 #include "protocol/data/object.hpp"
 #include "protocol/modes/strong/eviction/request_uses.hpp"
+#include "protocol/modes/strong/primary/read_ahead.hpp"
 
 namespace crema::protocol::strong {
 
@@ -21,7 +22,7 @@ public:
       return std::nullopt;
     }
     sure_ = sure_ && (!prepared_.is_prepared(key) || planted(bug::prepared_key_served));
-    budget_.before_read();
+    budget_.before_checked_read();
     auto object = store_.read(key);
     auto x = decode_lww(object);
     if (!x || type_of(*x) == commands::value_type::hash)
@@ -83,6 +84,7 @@ std::optional<stamped_reply> read_stamped(replica_parts& replica, const request&
                                           uint64_t margin_ms, request_budget& budget) {
   if (replica.copy.has_flush_mark() || committed < replica.copy.last_purge())
     return std::nullopt;
+  read_ahead ahead{budget, replica.settings, wall, {&x.commands}};
   committed_keys stored{replica, committed, wall, margin_ms, budget};
   request_uses uses{replica, x, wall.ms};
   auto options = replica.next_options();
@@ -96,7 +98,7 @@ std::optional<stamped_reply> read_stamped(replica_parts& replica, const request&
   } catch (const commands::request_aborted&) {
     return std::nullopt;
   }
-  if (!stored.sure() || replies.size() == 0)
+  if (!stored.sure() || replies.size() == 0 || budget.lacks_record())
     return std::nullopt;
   uses.record();
   auto all = replies.take();

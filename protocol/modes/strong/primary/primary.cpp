@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/expiry/expiry_sweep.hpp"
 #include "protocol/modes/strong/primary/committed_reads.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
+#include "protocol/modes/strong/primary/read_ahead.hpp"
 #include "protocol/modes/strong/transactions/request_plan.hpp"
 
 #include <cassert>
@@ -95,6 +96,7 @@ std::variant<execution::outcome, wait_reason> primary::execute_here(const client
     return wait_reason::eviction;
   if (room == room_verdict::split)
     return execution::outcome{}; // Its gateway then sends the commands one by one.
+  read_ahead ahead{budget, replica_.settings, wall, {&what.commands}};
   auto done = execution{keys_, replica_.expiry_time(wall), budget, evictor_.pipeline_bytes_max()}.run(
       what, leader_.full_disks(now), room == room_verdict::refuse, was_blocked);
   if (done.changed && !was_blocked)

@@ -56,6 +56,7 @@ public:
   /// Sends what has waited for a commit.
   void on_committed(lease_instant now);
   void on_time(lease_instant now);
+  bool empty() const { return holders_.empty() && waiters_.empty(); }
   bool is_busy() const { return has_work() || !votes_.empty() || !postponed_.empty(); }
   bool holds(attempt_id id, position grant) const;
   /// Until end_pause(), waiting calls report that the partition is busy, and withdrawn attempts stay queued.

@@ -4,6 +4,7 @@
 #include "base/pause_point.hpp"
 #include "protocol/modes/strong/eviction/request_uses.hpp"
 #include "protocol/modes/strong/primary/execution.hpp"
+#include "protocol/modes/strong/primary/read_ahead.hpp"
 #include "protocol/modes/strong/transactions/attempt_payloads.hpp"
 
 namespace crema::protocol::strong {
@@ -101,6 +102,7 @@ std::string answer_query(primary_keys& all, std::string_view query, wall_time wa
   if (asked->now_ms != 0)
     wall = {std::max(asked->now_ms, wall.confirmed ? wall.ms : 0)};
   record_answer told;
+  read_ahead ahead{budget, all.replica.settings, wall, {&asked->commands, &asked->keys, &asked->pages}};
   execution reads{all, wall, budget};
   auto units = read_records(reads, *asked, told);
   if (!asked->commands.empty()) {

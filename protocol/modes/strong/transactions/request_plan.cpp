@@ -31,6 +31,12 @@ bool ignores_string_values(const commands::command_spec& x) {
 
 } // namespace
 
+std::vector<const std::string*> declared_keys_of(const arguments& args) {
+  std::vector<const std::string*> keys;
+  for_each_declared_key(args, [&keys](const std::string& key, bool /*writes*/) { keys.push_back(&key); });
+  return keys;
+}
+
 /// The check ends early for a huge request, which finds other partitions when it runs.
 bool names_other_partitions(const request& x, const partition_settings& home) {
   size_t keys_left = 1000;

@@ -5,6 +5,9 @@
 
 namespace crema::protocol::strong {
 
+/// The keys that a command or a script declares. They point into the arguments.
+std::vector<const std::string*> declared_keys_of(const arguments& args);
+
 /// True if the request declares or watches a key of another partition.
 bool names_other_partitions(const request& x, const partition_settings& home);
 

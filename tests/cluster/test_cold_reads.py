@@ -1,0 +1,90 @@
+"""Data that is in no cache: the reads of a request, and those of many clients, wait for the disk at the same time."""
+
+import contextlib
+import pathlib
+import subprocess
+import unittest
+
+import resp
+from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+
+PATIENCE_MS = 60_000
+KEYS, AT_ONCE = 60, 12
+SCRIPT = "local all = {} for i, key in ipairs(KEYS) do all[i] = redis.call('GET', key) end return all"
+
+
+def keys_of(name):
+    return [f"{name}:{i:02}" for i in range(KEYS)]
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
+class ColdReads(ClusterCase):
+    def start_cold(self, bucket, commands):
+        """One node that has run the commands, and has been restarted on a disk whose reads can be held."""
+        cluster = self.cluster(1, buckets=[{"name": "app", "db": 0, "n": 1, **bucket}], partitions=8,
+                               timeouts={"read_ms": PATIENCE_MS, "write_ms": PATIENCE_MS}, limits={"backlog_ms": 0})
+        self.node, self.hold, self.held = cluster["n1"], cluster.directory / "hold", cluster.directory / "held"
+        with self.node.client(30 * SLOWNESS) as client:
+            self.assertEqual([x for x in client.pipeline(commands) if isinstance(x, resp.Error)], [])
+        library = cluster.directory / "slow_read.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("slow_read.c")], check=True)
+        self.node.terminate()
+        self.node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(self.hold), "HELD_FILE": str(self.held)}
+        self.node.start().wait_ready()
+        wait_until(lambda: self.node.ask("MSET", *(x for key in keys_of("~") for x in (key, 1))) == "OK", 30 * SLOWNESS, "it serves")
+
+    def overlapping(self, *pipelines):
+        """Sends each pipeline on a connection of its own. -> all replies, once many reads have waited for the disk together."""
+        self.held.write_text("")
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(self.node.client(30 * SLOWNESS)) for _ in pipelines]
+            if len(clients) == 1:  # A new connection has few reads in flight, until it has seen that the replies are small.
+                clients[0].pipeline([("GET", key) for key in keys_of("~")])
+            self.hold.touch()
+            try:
+                for client, commands in zip(clients, pipelines):
+                    client.socket.sendall(b"".join(map(resp.encode, commands)))
+                wait_until(lambda: self.held.stat().st_size >= AT_ONCE, 10 * SLOWNESS, f"the reads of {pipelines[0][0][0]} overlap")
+            finally:
+                self.hold.unlink()
+            return [client.read_reply() for client, commands in zip(clients, pipelines) for _ in commands]
+
+    def start_with_strings(self, bucket, *names):
+        self.value = self.random.randbytes(3000)
+        self.start_cold(bucket, [("SET", key, self.value) for name in names for key in keys_of(name)])
+
+    def check_strong_bucket(self, transactions):
+        self.start_with_strings({"mode": "strong", "transactions": transactions}, "mget", "pipe", "many", "lua", "multi", "mset", "del")
+        values = [self.value] * KEYS
+        self.assertEqual(self.overlapping([("MGET", *keys_of("mget"))]), [values])
+        self.assertEqual(self.overlapping([("GET", key) for key in keys_of("pipe")]), values)
+        self.assertEqual(self.overlapping(*([("GET", key)] for key in keys_of("many"))), values)
+        self.assertEqual(self.overlapping([("EVAL", SCRIPT, KEYS, *keys_of("lua"))]), [values])
+        self.assertEqual(self.overlapping([("MULTI",), *(("APPEND", key, "x") for key in keys_of("multi")), ("EXEC",)])[-1], [3001] * KEYS)
+        self.assertEqual(self.overlapping([("MSET", *(x for key in keys_of("mset") for x in (key, 1)))]), ["OK"])
+        self.assertEqual(self.overlapping([("DEL", *keys_of("del"))]), [KEYS])
+
+    def test_in_one_partition(self):
+        self.check_strong_bucket("bucket")
+
+    def test_across_partitions(self):
+        self.check_strong_bucket("slot")
+
+    def test_in_an_eventual_bucket(self):
+        self.start_with_strings({"r": 1, "w": 1}, "mget", "pipe")
+        self.assertEqual(self.overlapping([("MGET", *keys_of("mget"))]), [[self.value] * KEYS])
+        self.assertEqual(self.overlapping([("GET", key) for key in keys_of("pipe")]), [self.value] * KEYS)
+
+    def test_of_the_writes_of_a_convergent_bucket(self):
+        value = self.random.randbytes(3000)
+        self.start_cold({"r": 1, "w": 1, "conflict": "crdt"}, [("SET", key, value) for key in keys_of("k")])
+        self.assertEqual(self.overlapping([("SET", key, 1) for key in keys_of("k")]), ["OK"] * KEYS)
+
+    def test_of_the_pages_of_collections(self):
+        value = self.random.randbytes(100)
+        self.start_cold({"mode": "strong", "transactions": "bucket"},
+                        [("HSET", "hash", f"{i:04}", value) for i in range(3000)] + [("RPUSH", key, *[value] * 100) for key in keys_of("list")])
+        self.assertEqual(self.node.ask("HGET", "hash", "0000"), value)  # The inner page is in memory now.
+        self.assertEqual(self.overlapping([("HMGET", "hash", *(f"{i:04}" for i in range(50, 3000, 50)))]), [[value] * 59])
+        self.assertEqual(self.node.ask("EXISTS", *keys_of("list")), KEYS)
+        self.assertEqual(self.overlapping([("LPOP", key) for key in keys_of("list")]), [value] * KEYS)
