@@ -82,8 +82,8 @@ class ColdReads(ClusterCase):
 
     def test_of_the_pages_of_collections(self):
         value = self.random.randbytes(100)
-        self.start_cold({"mode": "strong", "transactions": "bucket"},
-                        [("HSET", "hash", f"{i:04}", value) for i in range(3000)] + [("RPUSH", key, *[value] * 100) for key in keys_of("list")])
+        fields = [("HSET", "hash", f"{i:04}", value) for i in range(3000)]
+        self.start_cold({"mode": "strong", "transactions": "bucket"}, fields + [("RPUSH", key, *[value] * 100) for key in keys_of("list")])
         self.assertEqual(self.node.ask("HGET", "hash", "0000"), value)  # The inner page is in memory now.
         self.assertEqual(self.overlapping([("HMGET", "hash", *(f"{i:04}" for i in range(50, 3000, 50)))]), [[value] * 59])
         self.assertEqual(self.node.ask("EXISTS", *keys_of("list")), KEYS)

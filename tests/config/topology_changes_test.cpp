@@ -95,9 +95,10 @@ TEST(TopologyChanges, WhatABucketIsForItsWholeLifeCannotBeSet) {
 }
 
 TEST(TopologyChanges, ARefusalNamesThePlaceTheCauseAndTheCure) {
-  EXPECT_EQ(refusal(R"([{"leav": "n4"}])"), "changes[0].leav: unknown field, did you mean \"leave\"? (allowed: one of "
-                                            "join, leave, remove, replace, set-weight, set-zone, set-group, "
-                                            "set-groups, rebalance, create-bucket, set-bucket, drop-bucket, shard-bucket)");
+  EXPECT_EQ(refusal(R"([{"leav": "n4"}])"),
+            "changes[0].leav: unknown field, did you mean \"leave\"? (allowed: one of "
+            "join, leave, remove, replace, set-weight, set-zone, set-group, "
+            "set-groups, rebalance, create-bucket, set-bucket, drop-bucket, shard-bucket)");
   EXPECT_EQ(refusal(R"([{"leave": "n4"}, {"join": {"name": "n5", "hots": "x"}}])"),
             "changes[1].join.hots: unknown field, did you mean \"host\"? (allowed: one of name, host, peer_port, "
             "resp_port, zone, weight, directory, group)");

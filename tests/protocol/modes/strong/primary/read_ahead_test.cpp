@@ -59,7 +59,7 @@ TEST_F(ReadAhead, FindsThePagesOfAWriteLevelByLevelAndChangesNothing) {
   auto ahead = ahead_of(commands);
   EXPECT_EQ(look(ahead), std::set<std::string>{"h"});
   EXPECT_EQ(look(ahead).size(), 1U) << "the inner page";
-  EXPECT_EQ(look(ahead).size(), 20U) << "a leaf for each field";
+  EXPECT_EQ(look(ahead).size(), 19U) << "the leaves of the 20 fields, of which two share one";
   EXPECT_TRUE(look(ahead).empty());
   EXPECT_EQ(primary_.store.keys(), stored);
 }
