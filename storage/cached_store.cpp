@@ -9,7 +9,7 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
-#include <algorithm>
+#include <deque>
 #include <map>
 
 namespace crema::storage {
@@ -246,16 +246,24 @@ void cached_store::prefetch(const std::vector<store::key_ref>& keys) {
   cache_.prefetch(hashes);
 }
 
-void cached_store::read_ahead(std::vector<store::key_ref> keys) {
-  constexpr ptrdiff_t keys_at_once = 64; // Their values are in memory together.
-  auto is_cached = [this](const store::key_ref& x) {
-    keys_.write(key_, x.vnode, x.key);
-    return cache_.find(key_) != nullptr;
-  };
-  keys.erase(std::remove_if(keys.begin(), keys.end(), is_cached), keys.end());
-  for (auto from = keys.begin(); keys.end() - from > 1;) {
-    auto to = from + std::min(keys.end() - from, keys_at_once);
-    below_->get_many({std::exchange(from, to), to}); // The later read reports any error.
+store::peek_result cached_store::peek(vnode_id vnode, std::string_view key) {
+  keys_.write(key_, vnode, key);
+  const auto* entry = cache_.find(key_);
+  if (entry == nullptr)
+    return below_->peek(vnode, key);
+  return {std::string{entry->object().size() <= store::peeked_bytes_max ? entry->object() : ""}};
+}
+
+void cached_store::read_ahead(const std::vector<store::key_ref>& keys) {
+  constexpr size_t loads_max = 64; // Other readers have to wait behind these.
+  if (keys.size() < 2)
+    return;
+  std::deque<std::shared_future<void>> loads;
+  for (const auto& x : keys) {
+    if (auto found = peek(x.vnode, x.key); found.loading.valid())
+      loads.push_back(std::move(found.loading));
+    for (; loads.size() > (&x == &keys.back() ? 0 : loads_max); loads.pop_front())
+      loads.front().wait();
   }
 }
 

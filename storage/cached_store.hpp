@@ -69,7 +69,9 @@ public:
   /// For speed only: these are read or written soon.
   void prefetch(const std::vector<store::key_ref>& keys);
   /// For speed only: these are read one by one soon, so they wait for the disk together now.
-  void read_ahead(std::vector<store::key_ref> keys);
+  void read_ahead(const std::vector<store::key_ref>& keys);
+  /// As store::peek.
+  store::peek_result peek(vnode_id vnode, std::string_view key);
 
 private:
   class cached_batch;

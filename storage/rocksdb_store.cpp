@@ -108,7 +108,7 @@ public:
 
   /// The blocks enter RocksDB's cache, because not every file system can read its own cache without waiting.
   std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count) override {
-    auto load = std::make_shared<std::packaged_task<void()>>([this, vnode, key, count]() mutable {
+    return load([this, vnode, key, count]() mutable {
       constexpr size_t bytes_max = size_t{4} << 20;
       size_t bytes = 0;
       get_with({}, vnode, key);
@@ -118,9 +118,16 @@ public:
       if (--count > 0) // The read that follows reports any error.
         static_cast<void>(scan_with(bounded, vnode, key, wants_more).ok());
     });
-    std::shared_future<void> loaded = load->get_future();
-    loaders_.add([load] { (*load)(); });
-    return loaded;
+  }
+
+  peek_result peek(vnode_id vnode, std::string_view key) override {
+    read_scope at_once{false, peeked_bytes_max};
+    if (auto found = get(vnode, key); !at_once.gave_up())
+      return {std::move(found.object).value_or("")};
+    return {{}, load([this, vnode, name = std::string{key}] {
+              read_scope unless_large{true, peeked_bytes_max};
+              get_with({}, vnode, name);
+            })};
   }
 
   size_t waiting_preloads() const override { return loaders_.waiting(); }
@@ -277,6 +284,13 @@ private:
   };
 
   rocksdb::ColumnFamilyHandle* family(column_family which) const { return database_->families[which]; }
+
+  std::shared_future<void> load(std::function<void()> read) {
+    auto task = std::make_shared<std::packaged_task<void()>>(std::move(read));
+    std::shared_future<void> loaded = task->get_future();
+    loaders_.add([task] { (*task)(); });
+    return loaded;
+  }
 
   /// @returns nothing if the write would have had to wait, and was not to.
   std::optional<status> write_with(rocksdb::WriteOptions how, write_batch& batch) {

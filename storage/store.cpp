@@ -29,6 +29,12 @@ std::shared_future<void> store::preload(vnode_id /*vnode*/, const std::string& /
   return loaded.get_future();
 }
 
+store::peek_result store::peek(vnode_id vnode, std::string_view key) {
+  if (auto found = try_get(vnode, key))
+    return {std::move(found->object).value_or("")};
+  return {{}, preload(vnode, std::string{key}, 1)};
+}
+
 /// A store without tombstones has no gaps, so the simulator inserts some.
 std::optional<status>
 store::scan_with_gaps(vnode_id vnode, std::string_view after, scan_options /*how*/,

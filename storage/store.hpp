@@ -116,6 +116,14 @@ public:
   virtual std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const { return get(vnode, key); }
   /// Brings `count` objects into memory, beginning at `key`, while the caller goes on. A later read reports any error.
   virtual std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count);
+  /// A larger object is not worth a read on speculation, and many of them would fill the memory.
+  static constexpr size_t peeked_bytes_max = size_t{256} << 10;
+  struct peek_result {
+    std::string object;                 ///< Empty if it is absent, cold, large or unreadable.
+    std::shared_future<void> loading{}; ///< Valid if the object is cold or large.
+  };
+  /// Looks at an object that may be needed soon. A cold one is preloaded, unless it is large.
+  virtual peek_result peek(vnode_id vnode, std::string_view key);
   /// The number of preloads that have not begun.
   virtual size_t waiting_preloads() const { return 0; }
   struct key_ref {

@@ -38,7 +38,8 @@ IOStatus file_error(const char* action, const std::string& path) {
 
 } // namespace
 
-read_scope::read_scope(bool may_wait) : outer_(std::exchange(innermost_scope, this)), may_wait_(may_wait) {}
+read_scope::read_scope(bool may_wait, size_t bytes_max)
+    : outer_(std::exchange(innermost_scope, this)), bytes_max_(bytes_max), may_wait_(may_wait) {}
 read_scope::~read_scope() { innermost_scope = outer_; }
 
 class table_file final : public rocksdb::FSRandomAccessFile {
@@ -82,19 +83,24 @@ public:
   }
 
 private:
+  static IOStatus give_up() {
+    innermost_scope->gave_up_ = true;
+    return IOStatus::TimedOut();
+  }
+
   IOStatus read(uint64_t offset, size_t size, rocksdb::Slice* result, char* buffer) const {
     auto may_wait = innermost_scope == nullptr || innermost_scope->may_wait_;
     size_t done = 0;
     *result = {buffer, 0};
+    if (innermost_scope != nullptr && size > innermost_scope->bytes_max_)
+      return give_up();
     while (done < size) {
       iovec rest{buffer + done, size - done};
       auto at = static_cast<off_t>(offset + done);
       auto got = may_wait ? ::pread(file_.get(), rest.iov_base, rest.iov_len, at)
                           : ::preadv2(file_.get(), &rest, 1, at, RWF_NOWAIT);
-      if (got <= 0 && !may_wait) { // The read that may wait reports a real error, or the end of the file.
-        innermost_scope->gave_up_ = true;
-        return IOStatus::TimedOut();
-      }
+      if (got <= 0 && !may_wait) // The read that may wait reports a real error, or the end of the file.
+        return give_up();
       if (got > 0)
         done += static_cast<size_t>(got);
       else if (got == 0)

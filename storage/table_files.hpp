@@ -4,6 +4,8 @@
 
 #include <rocksdb/env.h>
 
+#include <cstdint>
+
 namespace crema::storage {
 
 /// The default environment, with files that honour a read_scope and report errors to the read_watch. It lives as long
@@ -14,7 +16,8 @@ rocksdb::Env* table_file_environment();
 /// without one they may. RocksDB's own `io_timeout` would not do, because it does not reach blob files.
 class read_scope {
 public:
-  explicit read_scope(bool may_wait);
+  /// @param bytes_max a larger read fails like one that would have had to wait.
+  explicit read_scope(bool may_wait, size_t bytes_max = SIZE_MAX);
   ~read_scope();
   read_scope(const read_scope&) = delete;
   read_scope& operator=(const read_scope&) = delete;
@@ -25,6 +28,7 @@ public:
 private:
   friend class table_file;
   read_scope* outer_;
+  size_t bytes_max_;
   bool may_wait_, gave_up_ = false;
 };
 

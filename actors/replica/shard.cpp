@@ -161,7 +161,7 @@ void shard::prefetch(const std::vector<replica_op>& ops) {
         read_by_writes.push_back({at->node.id(), op.key});
   }
   commit_.objects().prefetch(keys);
-  commit_.objects().read_ahead(std::move(read_by_writes));
+  commit_.objects().read_ahead(read_by_writes);
 }
 
 bool shard::may_take_long(const replica_op& op) const {

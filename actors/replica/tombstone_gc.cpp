@@ -85,6 +85,17 @@ void tombstone_gc::carry_out(held_vnode& at, const storage::store::due_entry& en
   due_entries_removed_ += what.erase || (what.settled && (what.replace || what.due_again.empty())) ? 1 : 0;
 }
 
+/// Requests wait for the cleaning, so the keys of the next entries come from the disk together.
+void tombstone_gc::read_ahead(vnode_id id, const std::vector<storage::store::due_entry>& entries, size_t next) {
+  constexpr size_t at_once = 32;
+  if (next % at_once != 0)
+    return;
+  std::vector<storage::store::key_ref> keys;
+  for (auto i = next; i < std::min(next + at_once, entries.size()); ++i)
+    keys.push_back({id, entries[i].key});
+  commit_.objects().read_ahead(keys);
+}
+
 size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, const settlement& all,
                            size_t due_entries_max, const answer_fn& answer) {
   commit_.write_now(answer); // The reads below must see every pending write.
@@ -128,6 +139,7 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
       commit_.write_now(answer);
       touched = {g.key};
     }
+    read_ahead(id, due_entries, static_cast<size_t>(&g - due_entries.data()));
     auto stored = commit_.store().get(id, g.key);
     if (!stored.what.ok()) {
       commit_.fail(stored.what.error);

@@ -47,6 +47,7 @@ private:
   /// @returns how many entries of the queue it looked at.
   size_t clean(held_vnode& at, const protocol::settle_task& task, const settlement& all, size_t due_entries_max,
                const answer_fn& answer);
+  void read_ahead(vnode_id id, const std::vector<storage::store::due_entry>& entries, size_t next);
   /// Stores the result of looking at a due entry.
   void carry_out(held_vnode& at, const storage::store::due_entry& entry, const protocol::cleanup& what);
 

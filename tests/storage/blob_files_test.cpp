@@ -167,5 +167,31 @@ TEST_F(BlobFiles, AreNotWaitedForByAReadThatMustNotWait) {
   FAIL() << "every read waited for the disk";
 }
 
+TEST_F(BlobFiles, AreNotReadOnSpeculationForALargeValue) {
+  db.reset();
+  auto opened = open_rocksdb(directory / "peeked", {}, true).opened;
+  ASSERT_TRUE(opened);
+  std::mt19937 random{1};
+  std::string large(2 * store::peeked_bytes_max, '\0');
+  for (auto& x : large)
+    x = static_cast<char>(random());
+  auto small = large.substr(0, store::peeked_bytes_max / 2);
+  auto batch = opened->make_batch();
+  batch->replace(here, "large", large);
+  batch->replace(here, "small", small);
+  ASSERT_TRUE(opened->write(*batch).ok());
+  batch.reset();
+  opened.reset();
+  opened = open_rocksdb(directory / "peeked", {}, false).opened; // It flushes what it replays.
+  ASSERT_TRUE(opened);
+  for (const auto* key : {"large", "small"})
+    if (auto found = opened->peek(here, key); found.loading.valid())
+      found.loading.wait();
+  EXPECT_TRUE(opened->peek(here, "small").object == small);
+  EXPECT_TRUE(opened->peek(here, "large").object.empty());
+  EXPECT_TRUE(opened->get(here, "large").object == large);
+  EXPECT_TRUE(opened->health().ok());
+}
+
 } // namespace
 } // namespace crema::storage::testing::blob_files_test

@@ -82,9 +82,10 @@ private:
   eviction_polls eviction_polls_;
   round_reader round_reads_{context_, held_};
   change_announcer announcer_{context_};
-  bool named_ = false;                // The ring means this node with the disk that it has.
-  std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
-  std::set<node_id> partners_;        // The primaries of its partitions, and the backups of those that it leads.
+  bool named_ = false;                     // The ring means this node with the disk that it has.
+  std::map<node_id, uint64_t> disks_;      // By the ring: their directory ids.
+  std::set<node_id> partners_;             // The primaries of its partitions, and the backups of those that it leads.
+  std::chrono::nanoseconds wall_offset_{}; // The cluster's time less the own time, at the last tick.
   uint64_t changes_ = 0, taken_over_ = 0, lease_waits_ = 0, damage_findings_ = 0;
   request_scheduler requests_{context_, held_}; // Last, because paused requests refer to all the rest.
 };

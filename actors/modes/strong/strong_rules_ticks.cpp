@@ -43,16 +43,18 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   std::map<node_id, size_t> gained;
   const auto& env = context_.env();
   auto now = env.own_time();
-  if (leaves || !are_partners_well(now))
+  auto wall = wall_time_of(env);
+  auto offset = std::chrono::milliseconds{static_cast<int64_t>(wall.ms)} - now.time_since_epoch();
+  auto has_jumped = offset > std::exchange(wall_offset_, offset) + replica_links::interval; // Keys expire sooner.
+  if (leaves || has_jumped || !are_partners_well(now))
     for (auto& [id, x] : held_.all)
       held_.note_event(*x);
   std::vector<held_partition*> visited;
-  for (auto id : held_.ticks.next_tick())
+  for (auto id : held_.ticks.next_tick(static_cast<uint64_t>(now.time_since_epoch() / replica_links::interval)))
     visited.push_back(held_.find(id));
   requests_.on_time(visited, now);
   if (held_.all.empty())
     return wanted;
-  auto wall = wall_time_of(env);
   follow_settings();
   sharding_.on_time();
   env.shared.write().budgets.on_tick(now.time_since_epoch());

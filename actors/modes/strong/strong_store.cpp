@@ -63,9 +63,10 @@ void strong_store::load_ahead(protocol::strong::read_ahead& ahead, const std::st
   auto room = waiting_max() - std::min(waiting_max(), context_.store().waiting_preloads());
   ahead.go_on(cold, room, [&](const std::string& wanted) -> std::optional<std::string> {
     auto [place, name] = locate(wanted);
-    if (auto found = context_.objects().try_get(place, name)) // The request's own read reports any error.
-      return std::move(found->object).value_or("");
-    loads.add(context_.store().preload(place, std::string{name}, 1));
+    auto found = context_.objects().peek(place, name); // The request's own read reports any error.
+    if (!found.loading.valid())
+      return std::move(found.object);
+    loads.add(std::move(found.loading));
     return std::nullopt;
   });
 }

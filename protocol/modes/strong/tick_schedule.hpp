@@ -19,19 +19,20 @@ public:
   static constexpr tunable<uint64_t> pause_max{300, 2, 30};
   /// The state of one partition. It stays with the partition, so that an event needs no search.
   struct entry {
-    uint64_t last_event = 0, due = 0; ///< Ticks. 0: it is not scheduled.
+    uint64_t idle_since = 0, due = 0; ///< Ticks. 0: an event has come since the last visit; it is not scheduled.
   };
 
   void on_event(vnode_id id, entry& x) {
-    x.last_event = tick_;
+    x.idle_since = 0;
     if (x.due != tick_ + 1)
       schedule(id, x, tick_ + 1);
   }
   void remove(vnode_id id, const entry& x) { due_.erase({x.due, id}); }
 
   /// Begins the next tick. @returns the partitions to visit. Each needs a call of on_visited().
-  std::vector<vnode_id> next_tick() {
-    ++tick_;
+  /// @param now the time in ticks, so that those count too which a stalled shard has missed.
+  std::vector<vnode_id> next_tick(uint64_t now) {
+    tick_ = std::max(tick_ + 1, now);
     std::vector<vnode_id> ids;
     for (auto x = due_.begin(); x != due_.end() && x->first <= tick_; ++x)
       ids.push_back(x->second);
@@ -39,7 +40,8 @@ public:
   }
   /// @param ticks_left until the partition has work that no event will announce.
   void on_visited(vnode_id id, entry& x, uint64_t ticks_left) {
-    auto pause = std::min({(tick_ - x.last_event) / 4, ticks_left, pause_max()});
+    x.idle_since = x.idle_since != 0 ? x.idle_since : tick_;
+    auto pause = std::min({(tick_ - x.idle_since) / 4, ticks_left, pause_max()});
     schedule(id, x, tick_ + std::max<uint64_t>(pause, 1));
   }
 

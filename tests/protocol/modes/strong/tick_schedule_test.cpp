@@ -12,7 +12,7 @@ protected:
   /// @returns the number of ticks up to the next visit.
   uint64_t visit(uint64_t ticks_left = UINT64_MAX) {
     uint64_t ticks = 1;
-    while (schedule_.next_tick().empty() && ticks < 10'000)
+    while (schedule_.next_tick(++now_).empty() && ticks < 10'000)
       ++ticks;
     schedule_.on_visited(id_, entry_, ticks_left);
     return ticks;
@@ -25,6 +25,7 @@ protected:
   tick_schedule schedule_;
   tick_schedule::entry entry_;
   vnode_id id_{1, 2};
+  uint64_t now_ = 1000;
 };
 
 TEST_F(TickSchedule, MakesATimerAtMostAQuarterLate) {
@@ -50,9 +51,20 @@ TEST_F(TickSchedule, KeepsADeadline) {
   EXPECT_EQ(visit(), 1U);
 }
 
+TEST_F(TickSchedule, CountsTheTicksThatAStallHasSwallowed) {
+  rest();
+  visit(100);
+  now_ += 80;
+  EXPECT_EQ(visit(), 20U);
+  schedule_.on_event(id_, entry_);
+  now_ += 80;
+  EXPECT_EQ(visit(), 1U);
+  EXPECT_EQ(visit(), 1U) << "the partition has not been idle for the time of the stall";
+}
+
 TEST_F(TickSchedule, ForgetsARemovedPartition) {
   schedule_.remove(id_, entry_);
-  EXPECT_TRUE(schedule_.next_tick().empty());
+  EXPECT_TRUE(schedule_.next_tick(++now_).empty());
 }
 
 } // namespace
