@@ -44,7 +44,7 @@ struct settings {
   double seconds = 0;
   size_t connections = 48, pipeline = 1, value_bytes = 100;
   uint32_t db = 0, replicas = 0;
-  std::optional<uint32_t> reads_percent; // Of --mix.
+  std::optional<uint32_t> reads_percent; // The share of reads, from --mix.
   bool in_order = false;
 };
 

@@ -178,7 +178,7 @@ std::string encode(const std::vector<replica_answer>& answers, uint16_t version 
 bool decode(std::string_view bytes, std::vector<replica_op>& ops, uint16_t version = message_version_newest);
 bool decode(std::string_view bytes, std::vector<replica_answer>& answers, uint16_t version = message_version_newest);
 
-/// What inspect does for a batch: its fields, and `items` as one string. A batch that was read stays packed, so that
+/// Inspects a batch: its fields, and `items` as one string. A batch that was read stays packed, so that
 /// its receiver decodes it and not CAF's broker, which serves all lanes.
 template <class Inspector, class Batch, class Item, class... More>
 typename Inspector::result_type inspect_batch(Inspector& f, const char* name, Batch& x, std::vector<Item>& items,

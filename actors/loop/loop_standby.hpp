@@ -35,7 +35,7 @@ private:
   std::function<void()> wake_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  uint64_t calls_ = 0; // Those that have begun.
+  uint64_t calls_ = 0; // The number of calls that have begun.
   bool is_in_call_ = false, is_parked_ = false, has_loop_ = false, stops_ = false;
   std::atomic<bool> is_relieved_{false};
   std::thread thread_; // Last, because it uses the other members.

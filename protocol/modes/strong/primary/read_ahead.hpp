@@ -14,7 +14,7 @@ class read_ahead {
 public:
   /// Has the record if it is in memory. Otherwise it starts a load.
   using peek_fn = std::function<std::optional<std::string>(const std::string& name)>;
-  /// What the request is known to read. The lists outlive this object, and may be null.
+  /// The known reads of the request. The lists outlive this object, and may be null.
   struct needs {
     const std::vector<arguments>* commands = nullptr;
     const std::vector<std::string>*keys = nullptr, *pages = nullptr;
