@@ -115,6 +115,9 @@ bool node_leases::is_free_of(node_id node, uint64_t epoch, lease_instant now) co
 }
 
 std::vector<node_id> node_leases::cast_fencing_votes(const std::vector<node_id>& members, lease_instant now) {
+  auto points_to_self = [](const auto& x) { return x.second.pace.is_excused && !x.second.pace.avoids_self; };
+  if (std::any_of(peers_.begin(), peers_.end(), points_to_self))
+    doubts_until_ = now + self_doubt;
   std::vector<node_id> against;
   for (auto node : members) {
     if (node == self_)
@@ -126,6 +129,8 @@ std::vector<node_id> node_leases::cast_fencing_votes(const std::vector<node_id>&
     auto silence =
         is_given_up ? std::chrono::nanoseconds{lease_times::by_any_clock(times_.lease)} : times_.failover + patience_;
     auto due = std::max(std::max(x.spoke, awake_since_) + silence, granted_until(node, UINT64_MAX));
+    if (!is_given_up)
+      due = std::clamp(doubts_until_, due, due + self_doubt);
     if (now > (planted(bug::vote_early) ? x.spoke + times_.lease / 2 : due))
       x.fencing_votes[self_].epoch = epoch_; // The vote stands until the next epoch, even if the peer speaks again.
     if (auto fencing_vote = x.fencing_votes.find(self_);

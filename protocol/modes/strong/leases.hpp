@@ -157,6 +157,9 @@ private:
   // the next such ring, so the time that adoptions take beyond a lease extends the failover time for connected peers.
   static constexpr int patience_factor = 4;
   static constexpr std::chrono::seconds patience_kept{30}; // The extra time ends this long after a slow adoption.
+  // A node whose own links stall would depose a sound primary, and be the only replica in sync. So after late links to
+  // most of its peers, its vote against a connected one waits up to this long. By then they have found it slow.
+  static constexpr std::chrono::seconds self_doubt{3};
 
   node_id self_;
   lease_times times_;
@@ -164,7 +167,7 @@ private:
   lease_instant begun_, next_lease_request_;
   lease_instant awake_since_ = begun_, adopting_ = begun_, adoption_began_ = begun_;
   std::chrono::nanoseconds patience_{};
-  lease_instant patient_until_{};
+  lease_instant patient_until_{}, doubts_until_{};
   std::optional<lease_instant> ticked_;
   std::map<node_id, peer> peers_;
 };

@@ -192,6 +192,34 @@ TEST(StrongLeases, APauseOfTheProcessIsNoSlowAdoption) {
   EXPECT_EQ(x.ms_until_vote(), 950);
 }
 
+/// The time of a's vote against b, which falls silent at 10 s. In between `from` and `to`, a has this pace for c.
+milliseconds vote_with(const link_pace& pace, milliseconds from, milliseconds to, bool is_linked = true) {
+  node_leases x{a, lease_times::for_failover(900ms), 1, at(0ms)};
+  x.on_link(b, is_linked);
+  auto now = 0ms;
+  for (; now < 60s; now += 100ms) {
+    x.on_tick(at(now));
+    x.set_pace(c, from <= now && now <= to ? pace : link_pace{});
+    if (now <= 10s)
+      x.on_lease_request(b, 1, at(now), 450ms);
+    if (!x.cast_fencing_votes(only_b, at(now)).empty())
+      break;
+  }
+  return now;
+}
+
+TEST(StrongLeases, ANodeWhoseLinksHaveStalledDelaysItsVoteForABoundedTime) {
+  link_pace stalled;
+  stalled.is_excused = true;
+  EXPECT_EQ(vote_with({}, 0s, 60s), 11'000ms);
+  EXPECT_EQ(vote_with(stalled, 5s, 6s), 11'000ms);
+  EXPECT_EQ(vote_with(stalled, 9s, 9500ms), 12'600ms);
+  EXPECT_EQ(vote_with(stalled, 10'500ms, 60s), 14'000ms);
+  EXPECT_EQ(vote_with(stalled, 0s, 60s, false), 10'700ms);
+  stalled.avoids_self = true; // The verdict of one peer concerns only its link.
+  EXPECT_EQ(vote_with(stalled, 0s, 60s), 11'000ms);
+}
+
 TEST(StrongLeases, ANodeThatHasStoodStillBlamesNobody) {
   node_leases x{a, lease_times::for_failover(900ms), 1, at(0ms)};
   x.on_tick(at(100ms));
