@@ -254,36 +254,52 @@ store::peek_result cached_store::peek(vnode_id vnode, std::string_view key) {
   return {std::string{entry->object().size() <= store::peeked_bytes_max ? entry->object() : ""}};
 }
 
+/// @returns no future if the object is in memory.
+std::shared_future<void> cached_store::begin_load(vnode_id vnode, std::string_view key) {
+  keys_.write(key_, vnode, key);
+  return cache_.find(key_) != nullptr ? std::shared_future<void>{} : below_->peek(vnode, key).loading;
+}
+
 void cached_store::read_ahead(const std::vector<store::key_ref>& keys) {
   constexpr size_t loads_max = 64; // Other readers have to wait behind these.
   if (keys.size() < 2)
     return;
   std::deque<std::shared_future<void>> loads;
   for (const auto& x : keys) {
-    if (auto found = peek(x.vnode, x.key); found.loading.valid())
-      loads.push_back(std::move(found.loading));
+    if (auto loading = begin_load(x.vnode, x.key); loading.valid())
+      loads.push_back(std::move(loading));
     for (; loads.size() > (&x == &keys.back() ? 0 : loads_max); loads.pop_front())
       loads.front().wait();
   }
 }
 
 void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn& visit,
-                        const std::function<bool(size_t)>& spares) {
+                        const std::function<bool(size_t)>& spares, std::vector<size_t>* cold) {
   std::vector<std::pair<size_t, const object_cache::entry*>> visited;
   visited.reserve(keys.size());
   std::vector<store::key_ref> missing;
+  std::vector<store::read_result> read;
   for (size_t i = 0; i < keys.size(); ++i) {
     keys_.write(key_, keys[i].vnode, keys[i].key);
     const auto* entry = cache_.find(key_);
     if (entry == nullptr && spares && spares(i))
       continue;
+    if (entry == nullptr && cold != nullptr) {
+      auto found = below_->try_get(keys[i].vnode, keys[i].key);
+      if (!found) {
+        cold->push_back(i);
+        continue;
+      }
+      read.push_back(std::move(*found));
+    }
     visited.emplace_back(i, entry);
     if (entry == nullptr)
       missing.push_back(keys[i]);
   }
   hits_ += visited.size() - missing.size();
   misses_ += missing.size();
-  auto read = missing.empty() ? std::vector<store::read_result>{} : below_->get_many(missing);
+  if (read.size() < missing.size())
+    read = below_->get_many(missing);
   size_t next = 0;
   for (const auto& [i, entry] : visited) {
     if (entry != nullptr) {
@@ -309,13 +325,13 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
 
 store::read_result cached_store::get(vnode_id vnode, std::string_view key) { return *find(vnode, key, true); }
 
-store::read_result cached_store::latest(vnode_id vnode, std::string_view key) {
+std::optional<store::read_result> cached_store::latest(vnode_id vnode, std::string_view key, bool may_wait) {
   keys_.write(key_, vnode, key);
   if (auto found = batch_->updated.find(key_); found != batch_->updated.end())
-    return {found->second.empty() ? std::nullopt : std::optional{found->second}, {}};
-  auto stored = get(vnode, key);
-  if (stored.object)
-    note_size(key, *stored.object);
+    return store::read_result{found->second.empty() ? std::nullopt : std::optional{found->second}, {}};
+  auto stored = find(vnode, key, may_wait);
+  if (stored && stored->object)
+    note_size(key, *stored->object);
   return stored;
 }
 

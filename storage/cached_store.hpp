@@ -52,13 +52,14 @@ public:
   using visit_fn = std::function<void(size_t i, std::string_view object, const status& what)>;
   /// Visits the objects of `keys` in their order.
   /// @param spares asked for each key that is not in memory; true: it is neither read nor visited.
+  /// @param cold if given, nothing waits for the disk. It receives the positions of the keys that would have to.
   void read(const std::vector<store::key_ref>& keys, const visit_fn& visit,
-            const std::function<bool(size_t i)>& spares = {});
+            const std::function<bool(size_t i)>& spares = {}, std::vector<size_t>* cold = nullptr);
   store::read_result get(vnode_id vnode, std::string_view key);
   /// Like get(), but returns nothing if the read would have to wait for the disk.
   std::optional<store::read_result> try_get(vnode_id vnode, std::string_view key);
-  /// Like get(), but also sees the batch's update() calls.
-  store::read_result latest(vnode_id vnode, std::string_view key);
+  /// Like get() or try_get(), but also sees the batch's update() calls.
+  std::optional<store::read_result> latest(vnode_id vnode, std::string_view key, bool may_wait = true);
   /// True if a key of this name held a large convergent object when it was last read.
   bool is_large(std::string_view key) const { return !large_.empty() && large_.count(object_cache::hash(key)) > 0; }
 
@@ -70,6 +71,8 @@ public:
   void prefetch(const std::vector<store::key_ref>& keys);
   /// For speed only: these are read one by one soon, so they wait for the disk together now.
   void read_ahead(const std::vector<store::key_ref>& keys);
+  /// True if a read of the key may have to wait for the disk. The key is then loaded in the background.
+  bool is_cold(vnode_id vnode, std::string_view key) { return begin_load(vnode, key).valid(); }
   /// As store::peek.
   store::peek_result peek(vnode_id vnode, std::string_view key);
 
@@ -80,6 +83,7 @@ private:
   static constexpr uint64_t admitted_every = 7;
 
   std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait);
+  std::shared_future<void> begin_load(vnode_id vnode, std::string_view key);
   void note_size(std::string_view key, std::string_view object);
 
   std::shared_ptr<store> below_;

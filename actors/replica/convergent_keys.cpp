@@ -9,18 +9,35 @@ namespace crema {
 
 class convergent_keys::batch_rows final : public protocol::convergent::row_store {
 public:
-  batch_rows(group_commit& commit, held_vnode& at, const answer_fn& answer)
-      : commit_(commit), at_(at), answer_(answer), place_(storage::place_of_pages(at.node.id())) {}
+  batch_rows(group_commit& commit, const lane_state& lane, held_vnode& at, const answer_fn& answer)
+      : commit_(commit), lane_(lane), at_(at), answer_(answer), place_(storage::place_of_pages(at.node.id())) {}
 
   std::string get(std::string_view name) override {
-    auto row = commit_.objects().latest(place_, name);
-    if (!row.what.ok())
-      throw storage::rows_failed{std::move(row.what.error)};
-    return std::move(row.object).value_or("");
+    auto row = commit_.objects().latest(place_, name, !lane_.is_on_lane);
+    if (!row) {
+      key_turns::end_quick_try();
+      row = commit_.objects().latest(place_, name);
+    }
+    if (!row->what.ok())
+      throw storage::rows_failed{std::move(row->what.error)};
+    return std::move(row->object).value_or("");
   }
   void scan(std::string_view after, const visitor& visit) override {
     flush();
-    storage::scan_rows(commit_.store(), at_.node.id(), after, visit);
+    std::string reached{after};
+    if (lane_.is_on_lane) {
+      auto goes_on = true;
+      auto visit_warm = [&](std::string_view name, std::string_view row) {
+        return goes_on = visit(reached = name, row);
+      };
+      auto scanned = commit_.store().scan_with_gaps(place_, after, {false}, visit_warm);
+      if (scanned && !scanned->ok())
+        throw storage::rows_failed{std::move(scanned->error)};
+      if (scanned || !goes_on)
+        return;
+      key_turns::end_quick_try();
+    }
+    storage::scan_rows(commit_.store(), at_.node.id(), reached, visit);
   }
   void put(std::string_view name, std::string_view row, std::string_view patch) override {
     at_.may_have_garbage |= name == ids_row;
@@ -40,6 +57,7 @@ public:
 
 private:
   group_commit& commit_;
+  const lane_state& lane_;
   held_vnode& at_;
   const answer_fn& answer_;
   vnode_id place_;
@@ -48,7 +66,7 @@ private:
 result<void> convergent_keys::with_rows(held_vnode& at, const answer_fn& answer,
                                         const std::function<void(batch_rows&)>& use) {
   try {
-    batch_rows rows{commit_, at, answer};
+    batch_rows rows{commit_, lane_, at, answer};
     use(rows);
     return {};
   } catch (storage::rows_failed& x) {
@@ -88,7 +106,7 @@ void convergent_keys::queue(const long_request& x, std::function<bool(const answ
 }
 
 result<std::string> convergent_keys::record_of(const held_vnode& at, std::string_view key) {
-  auto stored = commit_.objects().latest(at.node.id(), key);
+  auto stored = *commit_.objects().latest(at.node.id(), key);
   CREMA_CHECK(to_result(stored.what));
   return std::move(stored.object).value_or("");
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/replica/key_turns.hpp"
+#include "actors/replica/lane_state.hpp"
 #include "actors/replica/vnode_table.hpp"
 
 namespace crema {
@@ -10,8 +11,8 @@ class convergent_keys {
 public:
   using use_fn = std::function<void(protocol::convergent::stored_key& key)>;
 
-  convergent_keys(env_ptr env, group_commit& commit, vnode_table& vnodes)
-      : env_(std::move(env)), commit_(commit), vnodes_(vnodes), turns_(commit, env_->own_time) {}
+  convergent_keys(env_ptr env, group_commit& commit, vnode_table& vnodes, const lane_state& lane)
+      : env_(std::move(env)), commit_(commit), vnodes_(vnodes), lane_(lane), turns_(commit, env_->own_time) {}
 
   /// True once all members know periods and large keys.
   bool uses_periods() const { return vnodes_.ring().uses_periods(); }
@@ -51,6 +52,7 @@ private:
   env_ptr env_;
   group_commit& commit_;
   vnode_table& vnodes_;
+  const lane_state& lane_;
   key_turns turns_;
 };
 

@@ -41,6 +41,8 @@ public:
     };
     return within_work_limit(paced, quick_units_max());
   }
+  /// Makes try_quickly() give up, because its work is about to wait for the disk. In a job this only ends the slice.
+  static void end_quick_try() { pacing::charge(quick_units_max() + work_meter::step_units); }
   /// Runs the job at once if the shard's owner would not call go_on().
   void add(job x, const answer_fn& answer);
   /// Runs `work` on the actor's thread, after all earlier jobs and while none is paused. Later jobs may overtake it.

@@ -61,6 +61,8 @@ public:
 
   /// True while the shard runs on its lane, whose clients and links wait for it.
   bool on_lane() const;
+  /// Announces that on_written() will read this key. If it is cold, the replica leaves its lane before it flushes.
+  void read_before_flush(vnode_id place, std::string_view key) const;
   /// True between two slices of a long_turn. Only reads may be answered then.
   bool is_between_slices() const;
 

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace crema {
 
@@ -39,7 +40,15 @@ void read_queue::answer_nothing(size_t source, const replica_op& op, const proto
   answer(source, std::move(a));
 }
 
-void read_queue::answer_reads(const answer_fn& answer) {
+bool read_queue::answer_warm_reads(const answer_fn& answer) {
+  std::vector<read> kept;
+  answer_all(&kept, answer);
+  reads_done_ -= kept.size();
+  std::move(kept.begin(), kept.end(), std::back_inserter(reads_));
+  return reads_.empty();
+}
+
+void read_queue::answer_all(std::vector<read>* kept, const answer_fn& answer) {
   if (!commit_.healthy()) // Clocks know of writes that the store lacks. The node stops at the next flush.
     return reads_.clear();
   pacing uninterrupted{nullptr};
@@ -48,7 +57,8 @@ void read_queue::answer_reads(const answer_fn& answer) {
   // before its deadline however many come, as long as the disk serves reads_at_once of them in much less than that.
   auto until = reads_.size() > reads_at_once() ? env_->own_time() + env_->config.read_timeout / 3 : lease_instant{};
   for (size_t from = 0; from < reads_.size(); from += reads_at_once())
-    answer_reads(from, std::min(from + reads_at_once(), reads_.size()), from > 0 && env_->own_time() > until, answer);
+    answer_some(from, std::min(from + reads_at_once(), reads_.size()), from > 0 && env_->own_time() > until, kept,
+                answer);
   reads_.clear();
 }
 
@@ -75,7 +85,7 @@ std::optional<replica_answer> read_queue::answer_without_disk(const read& r, boo
   return a;
 }
 
-void read_queue::answer_reads(size_t from, size_t to, bool late, const answer_fn& answer) {
+void read_queue::answer_some(size_t from, size_t to, bool late, std::vector<read>* kept, const answer_fn& answer) {
   std::vector<storage::store::key_ref> keys;
   keys.reserve(to - from);
   for (size_t i = from; i < to; ++i)
@@ -97,7 +107,10 @@ void read_queue::answer_reads(size_t from, size_t to, bool late, const answer_fn
       answer(r.source, std::move(*a));
     return a.has_value();
   };
-  commit_.objects().read(keys, std::ref(visit), std::ref(spares));
+  std::vector<size_t> cold;
+  commit_.objects().read(keys, std::ref(visit), std::ref(spares), kept != nullptr ? &cold : nullptr);
+  for (auto i : cold)
+    kept->push_back(std::move(reads_[from + i]));
   for (auto i : large)
     answer_large(std::move(reads_[i]), answer);
 }

@@ -28,7 +28,10 @@ public:
       : env_(std::move(env)), commit_(commit), vnodes_(vnodes), convergent_(convergent) {}
 
   void add(read x) { reads_.push_back(std::move(x)); }
-  void answer_reads(const answer_fn& answer);
+  bool empty() const { return reads_.empty(); }
+  void answer_reads(const answer_fn& answer) { answer_all(nullptr, answer); }
+  /// Keeps the reads that would have to wait for the disk. @returns true if there are none.
+  bool answer_warm_reads(const answer_fn& answer);
   /// Answers a read of a temporary vnode that does not exist. @param empty a vnode without data in its place.
   void answer_nothing(size_t source, const replica_op& op, const protocol::vnode& empty, const answer_fn& answer);
   /// True if, since the last call, a session has read a write that some owner may lack.
@@ -38,7 +41,9 @@ public:
   }
 
 private:
-  void answer_reads(size_t from, size_t to, bool late, const answer_fn& answer);
+  /// @param kept receives the cold reads; null: they wait for the disk.
+  void answer_all(std::vector<read>* kept, const answer_fn& answer);
+  void answer_some(size_t from, size_t to, bool late, std::vector<read>* kept, const answer_fn& answer);
   bool tells_clock(const read& r) const;
   std::optional<replica_answer> answer_without_disk(const read& r, bool late);
   replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what,

@@ -47,10 +47,13 @@ result<void> check(replica_self self, const Request& x) {
   return {};
 }
 
+/// Upkeep reads keys that nobody has used for long, so it is likely to wait for the disk.
+bool upkeep_must_leave_lane(replica_self self) { return self->on_loop() && self->state.work->upkeep_reads_keys(); }
+
 /// What nobody needs any more goes as fast as requests allow: it may be made faster than settlements come.
 void clean_up(replica_self self) {
   auto& st = self->state;
-  if (st.work->tombstones().settle(st.settled, answers(self)))
+  if (upkeep_must_leave_lane(self) || st.work->tombstones().settle(st.settled, answers(self)))
     st.jobs.run_chore<replica_jobs::chore::remove_tombstones>(
         [self] { between_key_turns(self, [self] { clean_up(self); }); });
 }
@@ -59,8 +62,8 @@ void limit_due_entries(replica_self self) {
   auto& st = self->state;
   auto& gc = st.work->tombstones();
   if (st.jobs.is_waiting(replica_jobs::chore::empty_expired) ||
-      !(gc.measure_overdue() || gc.empty_expired(answers(self)) || st.work->pruner().step(answers(self)) ||
-        st.work->convergent().sweep(answers(self))))
+      !(upkeep_must_leave_lane(self) || gc.measure_overdue() || gc.empty_expired(answers(self)) ||
+        st.work->pruner().step(answers(self)) || st.work->convergent().sweep(answers(self))))
     return;
   st.jobs.run_chore<replica_jobs::chore::empty_expired>([self] {
     if (!self->state.stops)

@@ -53,6 +53,23 @@ bool take_note(replica_state& st, uint64_t epoch, const replica_op& op) {
   return op.what == replica_op::kind::pause || op.what == replica_op::kind::everywhere;
 }
 
+errc refusal_of(const replica_state& st, const replica_batch& batch, const replica_op& op, bool late) {
+  return st.work->stale(batch.epoch, op)                   ? errc::stale_epoch
+         : late && op.writes()                             ? errc::late
+         : op.key.empty() || op.key.size() > key_bytes_max ? errc::too_big
+         : op.may_be_held && st.held.contains(batch.from)  ? errc::busy
+                                                           : errc::ok;
+}
+
+/// As shard::read_ahead, for the writes that are going to run. Strong requests load their keys themselves.
+bool read_ahead(replica_state& st, const replica_batch& batch, bool late) {
+  std::vector<const replica_op*> writes;
+  for (const auto& op : batch.ops)
+    if (op.writes() && op.what != replica_op::kind::run && refusal_of(st, batch, op, late) == errc::ok)
+      writes.push_back(&op);
+  return st.work->read_ahead(writes);
+}
+
 /// Leaves in the batch what has to wait for the store: writes, and none overtakes another. @returns whether all is
 /// done.
 /// @param first nothing waits that came before the batch.
@@ -66,6 +83,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
   auto late = is_late(self, batch.heard);
   st.work->set_on_lane(self->on_loop());
   st.work->prefetch(batch.ops);
+  auto may_write = first && !st.work->waiting() && read_ahead(st, batch, late);
   for (auto& op : batch.ops) {
     if (take_note(st, batch.epoch, op))
       continue;
@@ -73,13 +91,9 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
       paused.push_back(std::move(op));
       continue;
     }
-    auto status = st.work->stale(batch.epoch, op)                   ? errc::stale_epoch
-                  : late && op.writes()                             ? errc::late
-                  : op.key.empty() || op.key.size() > key_bytes_max ? errc::too_big
-                  : op.may_be_held && st.held.contains(batch.from)  ? errc::busy
-                                                                    : errc::ok;
+    auto status = refusal_of(st, batch, op, late);
     auto waits = [&] {
-      return !first || !later.empty() || st.work->waiting() ||
+      return !may_write || !later.empty() || st.work->waiting() ||
              (st.work->reads_first(op) && !st.work->make_room(answers(self)));
     };
     op.from = batch.from;
@@ -135,6 +149,7 @@ void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batc
     return st.jobs.run<needs::off_lane>(taking_again(self, from, std::move(batch)));
   if (!take(self, from, batch, !st.jobs.has_waiting_writes()))
     st.jobs.wait_for_store([self, from, rest = std::move(batch)]() mutable { return take(self, from, rest, true); });
+  leave_lane_if_cold(self);
   want_flush(self);
 }
 

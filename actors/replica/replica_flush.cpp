@@ -123,6 +123,14 @@ void want_flush(replica_self self) {
   self->flush_soon();
 }
 
+void leave_lane_if_cold(replica_self self) {
+  auto& st = self->state;
+  if (!st.work->take_cold_work())
+    return;
+  self->leave_lane_for(st.away_for);
+  st.jobs.retry_writes_off_lane();
+}
+
 void on_reminder(replica_self self) {
   auto& st = self->state;
   st.reminder_pending = false;
@@ -139,6 +147,7 @@ void do_flush(replica_self self) {
   auto& st = self->state;
   st.flush_pending = false;
   auto began = self->clock().now();
+  st.work->set_on_lane(self->on_loop());
   auto done = st.work->flush(answers(self));
   send_all(self);
   auto routine = st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
@@ -162,6 +171,7 @@ void do_flush(replica_self self) {
   auto now = self->clock().now();
   if (std::exchange(st.had_long_turn, false) || now >= began + st.flush_max || !routine)
     self->leave_lane_for(st.away_for);
+  leave_lane_if_cold(self);
   self->stay_away(!self->is_due_back(now) || st.jobs.keeps_off_lane());
 }
 

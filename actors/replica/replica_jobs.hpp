@@ -105,6 +105,10 @@ public:
   /// when all are done, and keeps its place until then.
   void wait_for_store(std::function<bool()> attempt) { writes_.push_back(std::move(attempt)); }
   bool has_waiting_writes() const { return !writes_.empty(); }
+  /// Makes the next attempt on another thread, and requests a flush there.
+  void retry_writes_off_lane() {
+    queue_off_lane([this] { on_store_writable(); });
+  }
 
   void run_in_background(job work);
   /// Runs `step` in the background, unless a step of this chore already waits.

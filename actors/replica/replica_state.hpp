@@ -30,8 +30,8 @@ struct replica_state : private replica_jobs::host {
   static constexpr std::chrono::milliseconds look_again{10};
   /// A flush that takes this long indicates a slow disk.
   static constexpr std::chrono::milliseconds flush_max{20};
-  /// How long the replica stays off its lane after a slow flush, a large message or a step of a catch-up. More such
-  /// work is likely to follow, and the node's leases need the lane's connections.
+  /// How long the replica stays off its lane after a slow flush, a cold read, a large message or a step of a catch-up.
+  /// More such work is likely to follow, and the node's leases need the lane's connections.
   static constexpr std::chrono::seconds away_for{1};
 
   /// An actor that waits for answers.
@@ -98,6 +98,8 @@ bool is_late(replica_self self, int64_t heard);
 shard::answer_fn answers(replica_self self);
 void want_flush(replica_self self);
 void do_flush(replica_self self);
+/// Work that the shard has put off because it needs the disk continues on another thread.
+void leave_lane_if_cold(replica_self self);
 void on_reminder(replica_self self);
 void on_tick(replica_self self, storage::store& store);
 void on_room(replica_self self, const std::string& error);

@@ -149,19 +149,41 @@ bool shard::answer_at_once(size_t source, const replica_op& op, const answer_fn&
 void shard::prefetch(const std::vector<replica_op>& ops) {
   if (ops.size() < 2)
     return;
-  std::vector<storage::store::key_ref> keys, read_by_writes;
+  std::vector<storage::store::key_ref> keys;
   keys.reserve(ops.size());
   for (const auto& op : ops) {
     keys.push_back({op.vnode(), op.key});
-    const auto* rules = op.writes() ? rules_of(op.bucket) : nullptr;
-    if (rules != nullptr && op.what == replica_op::kind::run)
+    if (const auto* rules = op.what == replica_op::kind::run ? rules_of(op.bucket) : nullptr)
       rules->expect(op);
-    else if (rules != nullptr && (rules->reads_first(op) || is_convergent(op.bucket)))
-      if (const auto* at = vnodes_.get(op.vnode()))
-        read_by_writes.push_back({at->node.id(), op.key});
   }
   commit_.objects().prefetch(keys);
-  commit_.objects().read_ahead(read_by_writes);
+}
+
+bool shard::read_ahead(const std::vector<const replica_op*>& writes) {
+  std::vector<storage::store::key_ref> keys;
+  for (const auto* op : writes) {
+    const auto* rules = rules_of(op->bucket);
+    const auto* at = rules != nullptr ? vnodes_.get(op->vnode()) : nullptr;
+    if (at != nullptr &&
+        (rules->reads_first(*op) || at->node.rule() == conflict_rule::crdt || (op->remove && at->overdue.is_at_limit)))
+      keys.push_back({at->node.id(), op->key});
+  }
+  if (!lane_.is_on_lane) {
+    commit_.objects().read_ahead(keys);
+    return true;
+  }
+  auto is_cold = [this](const auto& x) { return commit_.objects().is_cold(x.vnode, x.key); };
+  if (std::none_of(keys.begin(), keys.end(), is_cold))
+    return true;
+  lane_.has_cold_work = true;
+  return false;
+}
+
+bool shard::upkeep_reads_keys() {
+  return std::any_of(vnodes_.all().begin(), vnodes_.all().end(), [](const auto& x) {
+    const auto& at = x.second;
+    return at.has_due_entries || at.pasts_due > 0 || (at.may_have_garbage && at.node.rule() == conflict_rule::crdt);
+  });
 }
 
 bool shard::may_take_long(const replica_op& op) const {
@@ -182,7 +204,10 @@ storage::status shard::write_and_answer(const answer_fn& answer) {
   auto written = commit_.waiting() ? storage::status{} : commit_.write_or_wait(answer);
   if (!written.ok())
     return written;
-  reads_.answer_reads(answer);
+  if (!lane_.is_on_lane)
+    reads_.answer_reads(answer);
+  else if (!reads_.answer_warm_reads(answer))
+    lane_.has_cold_work = true;
   tell_partitions([&answer](own_partitions& x) { x.answer(answer); });
   return {};
 }

@@ -31,7 +31,13 @@ void shard_context::read(size_t source, replica_op& op, held_vnode& at, const an
 
 bool shard_context::take_fresh_read() const { return parts_.reads.take_fresh_read(); }
 
-bool shard_context::on_lane() const { return parts_.on_lane; }
+bool shard_context::on_lane() const { return parts_.lane.is_on_lane; }
+
+void shard_context::read_before_flush(vnode_id place, std::string_view key) const {
+  auto& lane = parts_.lane;
+  lane.has_cold_work = lane.has_cold_work || (lane.is_on_lane && objects().is_cold(place, key));
+}
+
 bool shard_context::is_between_slices() const { return parts_.commit.is_between_slices(); }
 
 bool shard_context::has_partition(partition_id partition) const { return parts_.vnodes.has_partition(partition); }

@@ -35,7 +35,7 @@ std::optional<lease_instant> shard::flush_due() const {
 }
 
 bool shard::owes_answers() const {
-  auto owes = syncing() || commit_.has_unsynced_answers() || !convergent_.turns().empty();
+  auto owes = syncing() || commit_.has_unsynced_answers() || !convergent_.turns().empty() || !reads_.empty();
   tell_partitions([&owes](const own_partitions& x) { owes = owes || x.owes_answers(); });
   return owes;
 }

@@ -15,8 +15,8 @@ struct shard_parts {
   vnode_table& vnodes;
   read_queue& reads;
   convergent_keys& convergent;
+  lane_state& lane;
   log_outbox outgoing{};
-  bool on_lane = false; ///< Clients or peers wait for what the shard does now.
   uint64_t refused = 0;
 };
 

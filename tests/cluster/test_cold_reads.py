@@ -3,6 +3,7 @@
 import contextlib
 import pathlib
 import subprocess
+import time
 import unittest
 
 import resp
@@ -79,6 +80,33 @@ class ColdReads(ClusterCase):
         value = self.random.randbytes(3000)
         self.start_cold({"r": 1, "w": 1, "conflict": "crdt"}, [("SET", key, value) for key in keys_of("k")])
         self.assertEqual(self.overlapping([("SET", key, 1) for key in keys_of("k")]), ["OK"] * KEYS)
+
+    def assert_others_are_served_beside(self, command, reply):
+        """The command waits for the disk, and its lane goes on."""
+        time.sleep(1.1)  # A replica that has met cold data returns to its lane with the first request after a second.
+        self.node.ask("GET", "~:00")
+        self.held.write_text("")
+        with self.node.client(30 * SLOWNESS) as client, self.node.client(10 * SLOWNESS) as other:
+            self.hold.touch()
+            try:
+                client.socket.sendall(resp.encode(command))
+                wait_until(lambda: self.held.stat().st_size > 0, 10 * SLOWNESS, f"{command[0]} reads from the disk")
+                self.assertEqual([other.call("PING") for _ in range(20)], ["PONG"] * 20)
+            finally:
+                self.hold.unlink()
+            self.assertEqual(client.read_reply(), reply)
+
+    def test_a_hung_read_of_siblings_blocks_no_lane(self):
+        self.start_with_strings({"r": 1, "w": 1, "conflict": "siblings"}, "k")
+        self.assert_others_are_served_beside(("GET", "k:10"), self.value)
+        self.assert_others_are_served_beside(("SET", "k:40", 1), "OK")
+
+    def test_a_hung_read_of_a_convergent_key_blocks_no_lane(self):
+        value = self.random.randbytes(1000)
+        self.start_cold({"r": 1, "w": 1, "conflict": "crdt"}, [("HSET", "large", f"{i:04}", value) for i in range(3000)])
+        self.assertEqual(self.node.ask("HLEN", "large"), 3000)  # Only its rows are cold now.
+        self.assert_others_are_served_beside(("HGET", "large", "1500"), value)
+        self.assert_others_are_served_beside(("HSET", "large", "2500", 1), 0)
 
     def test_of_the_pages_of_collections(self):
         value = self.random.randbytes(100)

@@ -255,8 +255,10 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
   a.what = replica_answer::kind::written;
   if (lww && at.state != protocol::vnode_state::complete)
     a.time = time_unknown;
-  if (may_lose)
+  if (may_lose) {
+    context_.read_before_flush(at.node.id(), op.key);
     comparisons_.push_back({context_.writes().size(), at.node.id(), std::move(op.key), id});
+  }
   const auto& bucket = *context_.ring().find_bucket(op.bucket);
   a.clock_lead = bucket.has_sessions() ? clock.latest() - op.time : 0;
   answer_when_durable(source, std::move(a), bucket);

@@ -17,11 +17,11 @@ public:
 
   explicit inline_budget(strong_store& store) : request_budget(units_max()), store_(store) {}
   /// If an announced read has not happened, the store must not throw at the next reader, such as a catch-up.
-  ~inline_budget() override { store_.on_next_read(strong_store::if_cold::wait); }
+  ~inline_budget() override { store_.on_next_read({}); }
   inline_budget(const inline_budget&) = delete;
   inline_budget& operator=(const inline_budget&) = delete;
 
-  void before_read() override { store_.on_next_read(strong_store::if_cold::give_up, this); }
+  void before_read() override { store_.on_next_read({strong_store::if_cold::give_up, ahead}); }
   bool suspend() override { throw script_runner::too_long{}; }
 
 protected:
@@ -48,7 +48,7 @@ public:
   }
   void before_checked_read() override {
     before_read();
-    store().note_cold_in(loads);
+    store().on_next_read({strong_store::if_cold::give_up, ahead, &loads});
   }
   bool lacks_record() const override { return !loads.empty(); }
 
@@ -61,12 +61,12 @@ class sliced_budget final : public protocol::strong::request_budget {
 public:
   sliced_budget(strong_store& store, const node_env& env)
       : request_budget(sliced_thread::slice_units_max()), store_(store), env_(env), began_(env.own_time()) {}
-  ~sliced_budget() override { store_.on_next_read(strong_store::if_cold::wait); }
+  ~sliced_budget() override { store_.on_next_read({}); }
   sliced_budget(const sliced_budget&) = delete;
   sliced_budget& operator=(const sliced_budget&) = delete;
 
   std::chrono::nanoseconds duration() const override { return env_.own_time() - began_; }
-  void before_read() override { store_.on_next_read(strong_store::if_cold::pause, this); }
+  void before_read() override { store_.on_next_read({strong_store::if_cold::pause, ahead}); }
   bool may_pause() const override { return true; }
   bool suspend() override {
     sliced_thread::pause_if_due(true);

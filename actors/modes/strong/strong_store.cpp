@@ -33,7 +33,7 @@ std::string strong_store::read(const std::string& key) {
   auto [place, name] = locate(key);
   auto& objects = context_.objects();
   reads_pages_ = reads_pages_ || place != id_;
-  auto choice = std::exchange(next_read_, if_cold::wait);
+  auto [choice, ahead, cold_loads] = std::exchange(next_read_, {});
   auto found = choice == if_cold::wait ? objects.get(place, name) : objects.try_get(place, name);
   if (!found) {
     constexpr size_t pages_ahead = 64; // A long request is likely to need the next pages of its tree as well.
@@ -41,10 +41,10 @@ std::string strong_store::read(const std::string& key) {
     auto loading = context_.store().preload(place, std::string{name}, count);
     storage::pending_loads loads;
     loads.add(loading);
-    if (reader_->ahead != nullptr)
-      load_ahead(*reader_->ahead, key, loads);
-    if (cold_loads_ != nullptr) {
-      *cold_loads_ = std::move(loads);
+    if (ahead != nullptr)
+      load_ahead(*ahead, key, loads);
+    if (cold_loads != nullptr) {
+      *cold_loads = std::move(loads);
       return {};
     }
     if (choice == if_cold::give_up)
@@ -115,7 +115,7 @@ void strong_store::probe(const std::string& after, scan_series& series,
 void strong_store::scan_keys(const std::string& after, scan_series* series,
                              const std::function<bool(std::string_view, std::string_view)>& visit) {
   constexpr size_t preloaded_keys = 1024; // More than one page of SCAN.
-  if (std::exchange(next_read_, if_cold::wait) != if_cold::give_up)
+  if (std::exchange(next_read_, {}).choice != if_cold::give_up)
     return check(context_.store().scan_with_gaps(id_, after, {true, series}, visit).value());
   auto reached = after;
   auto scanned = context_.store().scan_with_gaps(id_, after, {false, series}, [&](auto key, auto object) {

@@ -21,6 +21,11 @@ public:
   struct not_loaded {
     storage::pending_loads loads; ///< The record, and others that the request is going to need.
   };
+  struct read_rule {
+    if_cold choice = if_cold::wait;
+    protocol::strong::read_ahead* ahead = nullptr; ///< Knows the further reads of the request.
+    storage::pending_loads* cold_loads = nullptr;  ///< A read() that gives up puts its loads here, and returns nothing.
+  };
 
   strong_store(shard_context context, vnode_id id) : context_(context), id_(id), writer_(context.self()) {}
 
@@ -49,13 +54,7 @@ public:
   /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
   /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
-  void on_next_read(if_cold choice, const protocol::strong::request_budget* reader = nullptr) {
-    next_read_ = choice;
-    reader_ = reader;
-    cold_loads_ = nullptr;
-  }
-  /// If the next read() gives up, it returns nothing and passes its loads here instead of throwing.
-  void note_cold_in(storage::pending_loads& loads) { cold_loads_ = &loads; }
+  void on_next_read(const read_rule& rule) { next_read_ = rule; }
   void set_primary(bool is_primary) { is_primary_ = is_primary; }
   /// Stores the use table for the next start.
   void save_uses(protocol::strong::shared_uses& uses);
@@ -84,9 +83,7 @@ private:
   replica_id writer_;
   std::map<std::string, std::shared_future<void>> loading_; // For read_if_loaded().
   size_t use_pieces_ = 0;                                   // The number of stored pieces of the use table.
-  if_cold next_read_ = if_cold::wait;
-  const protocol::strong::request_budget* reader_ = nullptr; // Has chosen next_read_, unless that is `wait`.
-  storage::pending_loads* cold_loads_ = nullptr;
+  read_rule next_read_;
   bool failed_ = false, unwritten_ = false, reads_pages_ = false, is_primary_ = false;
 };
 
