@@ -24,6 +24,11 @@ std::string numbers_of(const nlohmann::json& x) {
   return harmless(fmt::format("{} {} {}", text_in(x, "n"), text_in(x, "r"), text_in(x, "w")));
 }
 
+/// With the next numbers, while they are being changed.
+std::string changing_numbers_of(const nlohmann::json& bucket) {
+  return numbers_of(bucket) + (field_in(bucket, "next").is_object() ? " -> " + numbers_of(bucket["next"]) : "");
+}
+
 /// Of a bucket with primaries only the number of copies says something.
 std::string text_if(bool quorums, const nlohmann::json& bucket, const char* field) {
   return quorums ? text_in(bucket, field) : "-";
@@ -34,15 +39,14 @@ std::string format_buckets(const nlohmann::json& topology) {
   constexpr auto row = "{:<20} {:>4}  {:<8} {:<10} {:<9} {:<10} {:<7} {:<11}  {}\n";
   size_t width = 0;
   for (const auto& b : list_in(topology, "buckets"))
-    width = std::max(width, numbers_of(b).size());
+    width = std::max(width, changing_numbers_of(b).size());
   auto padded = [width](const std::string& numbers) { return fmt::format("{:<{}}", numbers, width); };
   auto text = fmt::format(row, "bucket", "db", "mode", padded("n r w"), "conflict", "durability", "quorum",
                           "read repair", "kind");
   for (const auto& b : list_in(topology, "buckets")) {
-    auto becomes = field_in(b, "next").is_object() ? " -> " + numbers_of(b["next"]) : std::string();
     auto quorums = b.find("transactions") == b.end();
     text += fmt::format(row, harmless(text_in(b, "name")), number_in(b, "db"), text_in(b, "mode"),
-                        padded(quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n"))),
+                        padded(quorums ? changing_numbers_of(b) : harmless(text_in(b, "n"))),
                         text_if(quorums, b, "conflict"), text_in(b, "durability"), text_if(quorums, b, "quorum"),
                         text_if(quorums, b, "read_repair"),
                         text_in(b, "transactions") == "bucket" ? "one-partition" : "sharded");

@@ -84,7 +84,7 @@ result<void> quorum_remove(call& c) {
 /// The coordinator runs the command on the value that it reads, and writes that value again with the new expiry.
 result<void> update_expiry(call& c) {
   if (has_siblings(c.client.bucket()) || c.client.via().has_sessions())
-    return needs_strong_bucket(to_upper(c.spec.name), ", or an eventual one with last-write-wins");
+    return needs_strong_bucket(to_upper(c.spec.name), ", or an eventual one with last-write-wins or convergent types");
   CREMA_CHECK(check_key(c.args[1]));
   auto request = quorum_request(request_kind::amend, c.client.bucket(), c.args[1]);
   request.value = protocol::strong::encode_command(c.args);
