@@ -63,6 +63,15 @@ bool node_leases::is_unheard(lease_instant now) const {
          std::count_if(peers_.begin(), peers_.end(), [&](const auto& x) { return speaks(x.second, now); }) > 1;
 }
 
+bool node_leases::hears_nobody(lease_instant now) const {
+  lease_instant last{};
+  for (const auto& [node, x] : peers_)
+    last = std::max(last, x.spoke);
+  auto spoke_until_then = [&](const auto& x) { return !x.second.unlinked && last <= x.second.spoke + times_.lease; };
+  return now > std::max(last, awake_since_) + times_.failover * 2 / 3 &&
+         std::count_if(peers_.begin(), peers_.end(), spoke_until_then) > 1;
+}
+
 bool node_leases::has_lapsed(node_id node, lease_instant since, lease_instant now) const {
   since = std::max(since, awake_since_);
   if (auto found = peers_.find(node); found != peers_.end()) {
@@ -115,8 +124,7 @@ bool node_leases::is_free_of(node_id node, uint64_t epoch, lease_instant now) co
 }
 
 std::vector<node_id> node_leases::cast_fencing_votes(const std::vector<node_id>& members, lease_instant now) {
-  auto points_to_self = [](const auto& x) { return x.second.pace.is_excused && !x.second.pace.avoids_self; };
-  if (std::any_of(peers_.begin(), peers_.end(), points_to_self))
+  if (hears_nobody(now))
     doubts_until_ = now + self_doubt;
   std::vector<node_id> against;
   for (auto node : members) {

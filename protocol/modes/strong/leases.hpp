@@ -151,14 +151,16 @@ private:
   bool speaks(const peer& x, lease_instant now) const { return now <= x.spoke + times_.lapse(); }
   /// True if several peers speak and none grants a lease, which points to this node's own messages.
   bool is_unheard(lease_instant now) const;
+  /// True if all peers have fallen silent together, which points to this node's own links.
+  bool hears_nobody(lease_instant now) const;
   bool has_stood_still(lease_instant now) const { return ticked_ && now > *ticked_ + times_.failover / 2; }
 
   // A ring that this node adopts slowly also keeps its peers too busy to send lease requests. Deposing them would make
   // the next such ring, so the time that adoptions take beyond a lease extends the failover time for connected peers.
   static constexpr int patience_factor = 4;
   static constexpr std::chrono::seconds patience_kept{30}; // The extra time ends this long after a slow adoption.
-  // A node whose own links stall would depose a sound primary, and be the only replica in sync. So after late links to
-  // most of its peers, its vote against a connected one waits up to this long. By then they have found it slow.
+  // A node whose own links stall would depose a sound primary, and be the only replica in sync. So after it has heard
+  // nobody, its vote against a connected peer waits up to this long. By then its peers have found it slow.
   static constexpr std::chrono::seconds self_doubt{3};
 
   node_id self_;

@@ -192,32 +192,40 @@ TEST(StrongLeases, APauseOfTheProcessIsNoSlowAdoption) {
   EXPECT_EQ(x.ms_until_vote(), 950);
 }
 
-/// The time of a's vote against b, which falls silent at 10 s. In between `from` and `to`, a has this pace for c.
-milliseconds vote_with(const link_pace& pace, milliseconds from, milliseconds to, bool is_linked = true) {
+struct interval {
+  milliseconds after{}, before{};
+  bool contains(milliseconds x) const { return after < x && x < before; }
+};
+
+/// The time of a's vote against b, which falls silent at 10 s.
+milliseconds vote_time(interval c_is_silent, interval a_is_paused = {}, bool is_b_linked = true) {
   node_leases x{a, lease_times::for_failover(900ms), 1, at(0ms)};
-  x.on_link(b, is_linked);
+  x.on_link(b, is_b_linked);
   auto now = 0ms;
   for (; now < 60s; now += 100ms) {
+    if (a_is_paused.contains(now))
+      continue;
     x.on_tick(at(now));
-    x.set_pace(c, from <= now && now <= to ? pace : link_pace{});
-    if (now <= 10s)
-      x.on_lease_request(b, 1, at(now), 450ms);
     if (!x.cast_fencing_votes(only_b, at(now)).empty())
       break;
+    if (now <= 10s)
+      x.on_lease_request(b, 1, at(now), 450ms);
+    if (!c_is_silent.contains(now))
+      x.on_lease_request(c, 1, at(now), 450ms);
   }
   return now;
 }
 
-TEST(StrongLeases, ANodeWhoseLinksHaveStalledDelaysItsVoteForABoundedTime) {
-  link_pace stalled;
-  stalled.is_excused = true;
-  EXPECT_EQ(vote_with({}, 0s, 60s), 11'000ms);
-  EXPECT_EQ(vote_with(stalled, 5s, 6s), 11'000ms);
-  EXPECT_EQ(vote_with(stalled, 9s, 9500ms), 12'600ms);
-  EXPECT_EQ(vote_with(stalled, 10'500ms, 60s), 14'000ms);
-  EXPECT_EQ(vote_with(stalled, 0s, 60s, false), 10'700ms);
-  stalled.avoids_self = true; // The verdict of one peer concerns only its link.
-  EXPECT_EQ(vote_with(stalled, 0s, 60s), 11'000ms);
+TEST(StrongLeases, ANodeThatHasHeardNobodyDelaysItsVoteForABoundedTime) {
+  EXPECT_EQ(vote_time({}), 11'000ms);
+  EXPECT_EQ(vote_time({10s, 10'800ms}), 13'900ms);
+  EXPECT_EQ(vote_time({10s, 60s}), 14'000ms);
+  EXPECT_EQ(vote_time({10s, 60s}, {}, false), 10'700ms);
+}
+
+TEST(StrongLeases, AnEarlierPauseOfAnotherNodeOrOfItselfDelaysNoVote) {
+  EXPECT_EQ(vote_time({8s, 9500ms}), 11'000ms);
+  EXPECT_EQ(vote_time({}, {8s, 9500ms}), 11'000ms);
 }
 
 TEST(StrongLeases, ANodeThatHasStoodStillBlamesNobody) {
