@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace crema::simulation {
 
 namespace {
@@ -187,11 +189,15 @@ void queue_clients::attempted(uint64_t client, const commands::reply* told) {
     ledger.crashed_pops.emplace_back(x.keys.begin(), x.keys.end());
   for (const auto& name : told != nullptr ? elements_in(*told) : std::vector<std::string>{}) {
     ++ledger.elements[name].reached_poller;
-    last_poller_[name] = x.poller;
+    pollers_of_[name].push_back({x.poller});
   }
 }
 
-void queue_clients::has_put_back(const commands::arguments& command) {
+void queue_clients::has_put_back(const simulated_poller& by, const commands::arguments& command) {
+  auto& visits = pollers_of_[command.back()];
+  auto is_open = [&by](const visit& x) { return x.poller == &by && !x.is_put_back; };
+  if (auto open = std::find_if(visits.begin(), visits.end(), is_open); open != visits.end())
+    open->is_put_back = true;
   const auto& key = command.at(1);
   ++groups_.at(key.substr(0, key.size() - 1)).ledger.elements[command.back()].put_back;
   w_.trace("a poller has put back " + command.back());
@@ -302,8 +308,16 @@ void queue_clients::read_everything(const std::vector<size_t>& nodes) {
 void queue_clients::check(const fault_log& faults, std::vector<violation>& out) const {
   for (const auto& [tag, g] : groups_) {
     auto ledger = g.ledger;
-    for (auto& [name, x] : ledger.elements)
-      x.poller_crashed = last_poller_.count(name) > 0 && last_poller_.at(name)->has_crashed();
+    for (auto& [name, x] : ledger.elements) {
+      auto visits = pollers_of_.find(name);
+      if (visits == pollers_of_.end() || visits->second.empty())
+        continue;
+      const auto& all = visits->second;
+      x.poller_crashed = all.back().poller->has_crashed();
+      // The element was popped again, so an earlier poller has put it back, even if it crashed before the reply.
+      auto is_unconfirmed = [](const visit& y) { return !y.is_put_back && y.poller->has_crashed(); };
+      x.put_back += static_cast<size_t>(std::count_if(all.begin(), all.end() - 1, is_unconfirmed));
+    }
     if (!may_forget_from(w_, faults, g.bucket))
       ledger.check(out);
   }

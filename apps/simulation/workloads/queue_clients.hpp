@@ -69,7 +69,7 @@ private:
   bool has_left(uint64_t client) override { return consumers_.count(client) == 0 || consumers_.at(client).left; }
   void begins_pop(uint64_t client) override;
   void attempted(uint64_t client, const commands::reply* told) override;
-  void has_put_back(const commands::arguments& command) override;
+  void has_put_back(const simulated_poller& by, const commands::arguments& command) override;
   void ended(uint64_t client, const result<commands::reply>& outcome) override;
 
   world& w_;
@@ -81,7 +81,11 @@ private:
   std::map<size_t, simulated_poller*> poller_of_node_;
   std::map<uint64_t, consumer> consumers_; // Including those that have ended.
   std::set<uint64_t> blocked_;
-  std::map<std::string, const simulated_poller*> last_poller_; // By element.
+  struct visit {
+    const simulated_poller* poller = nullptr;
+    bool is_put_back = false;
+  };
+  std::map<std::string, std::vector<visit>> pollers_of_; // By element, in the order in which it has reached them.
   uint64_t elements_ = 0;
   bool stopped_ = false;
 };

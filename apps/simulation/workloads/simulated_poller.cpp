@@ -99,7 +99,7 @@ void simulated_poller::send(uint32_t request, protocol::strong::blocked_clients:
     if (client != 0)
       on_popped(client, answer ? &*answer : nullptr);
     for (size_t i = 1; is_put_back(sent) && answer && i < answer->items.size(); ++i)
-      out_.has_put_back(sent.commands.at(i));
+      out_.has_put_back(*this, sent.commands.at(i));
     poller_.on_reply(request, encoded_in(told), w_.now());
   });
 }

@@ -18,7 +18,7 @@ public:
     virtual void begins_pop(uint64_t client) = 0;
     /// A pop of the client has ended. @param told null: the pop may have run, and its reply is lost in a crash.
     virtual void attempted(uint64_t client, const commands::reply* told) = 0;
-    virtual void has_put_back(const commands::arguments& command) = 0;
+    virtual void has_put_back(const simulated_poller& by, const commands::arguments& command) = 0;
     /// Called once for each client, also if the process ends.
     virtual void ended(uint64_t client, const result<commands::reply>& outcome) = 0;
   };
