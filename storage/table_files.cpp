@@ -3,6 +3,7 @@
 #include "storage/database_health.hpp"
 #include "storage/files.hpp"
 #include "storage/read_watch.hpp"
+#include "storage/running_read.hpp"
 #include "storage/table_check.hpp"
 
 #include <rocksdb/file_system.h>
@@ -11,6 +12,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -94,6 +96,9 @@ private:
     *result = {buffer, 0};
     if (innermost_scope != nullptr && size > innermost_scope->bytes_max_)
       return give_up();
+    std::optional<running_read> running;
+    if (may_wait)
+      running.emplace();
     while (done < size) {
       iovec rest{buffer + done, size - done};
       auto at = static_cast<off_t>(offset + done);

@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "messages/sentinel_board.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
+#include "storage/running_read.hpp"
 
 #include <algorithm>
 
@@ -52,6 +53,7 @@ protocol::vital_signs signs_of(const node_state& st, const condition_board::entr
   signs.sync_began = st.env->shared->leases.oldest_sync();
   if (board.probe_began && (!signs.sync_began || board.probe_began < signs.sync_began))
     signs.sync_began = board.probe_began;
+  signs.longest_read = storage::running_read::longest();
   signs.waits_for_space = st.env->shared->disks.own_state().blocks_writes;
   signs.disk_error = board.probe_error;
   if (!st.unanswered.empty()) {

@@ -17,6 +17,8 @@ std::string fault_watch::cause_of(const vital_signs& signs, lease_instant now) c
     return "the disk has no space left even for deletes";
   if (waited(signs.sync_began, now) >= sync_max)
     return "the disk does not complete a sync";
+  if (std::min(signs.longest_read, waited(awake_since_, now)) >= read_max)
+    return "the disk does not complete a read";
   if (waited(signs.lane_asked, now) >= lane_max)
     return signs.lane + " has not answered for " + std::to_string(lane_max.count()) + " s";
   if (waited(behind_since_, now) >= adoption_max)

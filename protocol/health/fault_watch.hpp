@@ -30,6 +30,7 @@ struct own_fault {
 
 struct vital_signs {
   std::optional<lease_instant> sync_began; ///< The oldest sync that has not returned.
+  std::chrono::nanoseconds longest_read{}; ///< The age of the oldest read of a database file that has not returned.
   std::string disk_error;                  ///< The result of the last probe.
   std::optional<lease_instant> lane_asked; ///< The oldest question that a coordinator or replica has not answered,
   std::string lane;                        ///< and that actor's name.
@@ -43,7 +44,7 @@ struct vital_signs {
 class fault_watch {
 public:
   static constexpr std::chrono::milliseconds interval{250};
-  static constexpr std::chrono::seconds probe_interval{1}, sync_max{4}, lane_max{10}, adoption_max{20};
+  static constexpr std::chrono::seconds probe_interval{1}, sync_max{4}, read_max{8}, lane_max{10}, adoption_max{20};
   static constexpr std::chrono::seconds aside_after{2}, restart_after{30};
   /// A fault ends after `recovery` in which no sync has taken `sync_slow`.
   static constexpr std::chrono::seconds recovery{3}, sync_slow{2};

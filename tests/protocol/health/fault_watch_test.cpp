@@ -56,6 +56,18 @@ TEST_F(FaultWatch, AHungDiskMakesTheNodeStepAsideUntilItAnswers) {
   EXPECT_EQ(fault, own_fault{});
 }
 
+TEST_F(FaultWatch, AHungReadIsAFaultAlthoughSyncsComplete) {
+  signs.longest_read = seconds{7};
+  run(seconds{20});
+  EXPECT_FALSE(was_unfit);
+  signs.longest_read = seconds{8};
+  run(seconds{3});
+  EXPECT_EQ(fault, (own_fault{"the disk does not complete a read", true, false}));
+  signs.longest_read = {};
+  run(seconds{4});
+  EXPECT_EQ(fault, own_fault{});
+}
+
 TEST_F(FaultWatch, WritesThatWaitForSpaceForFourSecondsAreAFault) {
   signs.waits_for_space = true;
   run(seconds{3});
