@@ -254,7 +254,6 @@ store::peek_result cached_store::peek(vnode_id vnode, std::string_view key) {
   return {std::string{entry->object().size() <= store::peeked_bytes_max ? entry->object() : ""}};
 }
 
-/// @returns no future if the object is in memory.
 std::shared_future<void> cached_store::begin_load(vnode_id vnode, std::string_view key) {
   keys_.write(key_, vnode, key);
   return cache_.find(key_) != nullptr ? std::shared_future<void>{} : below_->peek(vnode, key).loading;

@@ -71,8 +71,8 @@ public:
   void prefetch(const std::vector<store::key_ref>& keys);
   /// For speed only: these are read one by one soon, so they wait for the disk together now.
   void read_ahead(const std::vector<store::key_ref>& keys);
-  /// True if a read of the key may have to wait for the disk. The key is then loaded in the background.
-  bool is_cold(vnode_id vnode, std::string_view key) { return begin_load(vnode, key).valid(); }
+  /// Loads the key in the background. The future is not valid if a read need not wait for the disk.
+  std::shared_future<void> begin_load(vnode_id vnode, std::string_view key);
   /// As store::peek.
   store::peek_result peek(vnode_id vnode, std::string_view key);
 
@@ -83,7 +83,6 @@ private:
   static constexpr uint64_t admitted_every = 7;
 
   std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait);
-  std::shared_future<void> begin_load(vnode_id vnode, std::string_view key);
   void note_size(std::string_view key, std::string_view object);
 
   std::shared_ptr<store> below_;

@@ -213,6 +213,14 @@ public:
     return malformed ? damaged_entry("grave", vnode) : what;
   }
 
+  std::optional<status>
+  try_scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                            const std::function<bool(timestamp, std::string_view)>& visit) const override {
+    read_scope at_once{false};
+    auto scanned = scan_due_entries_from(vnode, first, until, visit);
+    return at_once.gave_up() ? std::nullopt : std::optional{std::move(scanned)};
+  }
+
   clocks_result load_clocks() const override {
     std::map<vnode_id, protocol::dot_clock> clocks;
     auto what = load_saved_clocks(clocks);

@@ -159,6 +159,12 @@ public:
   /// `visit` returns false.
   virtual status scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
                                        const std::function<bool(timestamp due, std::string_view key)>& visit) const = 0;
+  /// The same, but it stops and returns nothing at the first entry that has to come from the disk.
+  virtual std::optional<status>
+  try_scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                            const std::function<bool(timestamp, std::string_view)>& visit) const {
+    return scan_due_entries_from(vnode, first, until, visit);
+  }
   status scan_due_entries(vnode_id vnode, timestamp until,
                           const std::function<bool(timestamp, std::string_view)>& visit) const {
     return scan_due_entries_from(vnode, {}, until, visit);

@@ -9,12 +9,13 @@ namespace crema {
 
 class convergent_keys::batch_rows final : public protocol::convergent::row_store {
 public:
-  batch_rows(group_commit& commit, const lane_state& lane, held_vnode& at, const answer_fn& answer)
-      : commit_(commit), lane_(lane), at_(at), answer_(answer), place_(storage::place_of_pages(at.node.id())) {}
+  batch_rows(group_commit& commit, std::shared_future<void>& load, held_vnode& at, const answer_fn& answer)
+      : commit_(commit), load_(load), at_(at), answer_(answer), place_(storage::place_of_pages(at.node.id())) {}
 
   std::string get(std::string_view name) override {
-    auto row = commit_.objects().latest(place_, name, !lane_.is_on_lane);
+    auto row = commit_.objects().latest(place_, name, false);
     if (!row) {
+      load_ = commit_.objects().begin_load(place_, name);
       key_turns::end_quick_try();
       row = commit_.objects().latest(place_, name);
     }
@@ -25,18 +26,14 @@ public:
   void scan(std::string_view after, const visitor& visit) override {
     flush();
     std::string reached{after};
-    if (lane_.is_on_lane) {
-      auto goes_on = true;
-      auto visit_warm = [&](std::string_view name, std::string_view row) {
-        return goes_on = visit(reached = name, row);
-      };
-      auto scanned = commit_.store().scan_with_gaps(place_, after, {false}, visit_warm);
-      if (scanned && !scanned->ok())
-        throw storage::rows_failed{std::move(scanned->error)};
-      if (scanned || !goes_on)
-        return;
-      key_turns::end_quick_try();
-    }
+    auto goes_on = true;
+    auto visit_warm = [&](std::string_view name, std::string_view row) { return goes_on = visit(reached = name, row); };
+    auto scanned = commit_.store().scan_with_gaps(place_, after, {false}, visit_warm);
+    if (scanned && !scanned->ok())
+      throw storage::rows_failed{std::move(scanned->error)};
+    if (scanned || !goes_on)
+      return;
+    key_turns::end_quick_try();
     storage::scan_rows(commit_.store(), at_.node.id(), reached, visit);
   }
   void put(std::string_view name, std::string_view row, std::string_view patch) override {
@@ -57,7 +54,7 @@ public:
 
 private:
   group_commit& commit_;
-  const lane_state& lane_;
+  std::shared_future<void>& load_;
   held_vnode& at_;
   const answer_fn& answer_;
   vnode_id place_;
@@ -66,7 +63,7 @@ private:
 result<void> convergent_keys::with_rows(held_vnode& at, const answer_fn& answer,
                                         const std::function<void(batch_rows&)>& use) {
   try {
-    batch_rows rows{commit_, lane_, at, answer};
+    batch_rows rows{commit_, row_load_, at, answer};
     use(rows);
     return {};
   } catch (storage::rows_failed& x) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "actors/replica/key_turns.hpp"
-#include "actors/replica/lane_state.hpp"
 #include "actors/replica/vnode_table.hpp"
 
 namespace crema {
@@ -11,8 +10,8 @@ class convergent_keys {
 public:
   using use_fn = std::function<void(protocol::convergent::stored_key& key)>;
 
-  convergent_keys(env_ptr env, group_commit& commit, vnode_table& vnodes, const lane_state& lane)
-      : env_(std::move(env)), commit_(commit), vnodes_(vnodes), lane_(lane), turns_(commit, env_->own_time) {}
+  convergent_keys(env_ptr env, group_commit& commit, vnode_table& vnodes)
+      : env_(std::move(env)), commit_(commit), vnodes_(vnodes), turns_(commit, env_->own_time) {}
 
   /// True once all members know periods and large keys.
   bool uses_periods() const { return vnodes_.ring().uses_periods(); }
@@ -36,6 +35,9 @@ public:
   result<void> open_record(held_vnode& at, std::string record, const answer_fn& answer, const use_fn& use);
   result<void> open(held_vnode& at, std::string_view key, const answer_fn& answer, const use_fn& use);
 
+  /// A cold row makes key_turns::try_quickly() give up. Returns the load of the last such row, if there was one.
+  std::shared_future<void> take_row_load() { return std::exchange(row_load_, {}); }
+
   // These two also serve other buckets.
   /// The whole object as it is in the store, without the batch and the cache. Empty: there is none.
   result<std::string> stored_object(const held_vnode& at, std::string_view key);
@@ -52,7 +54,7 @@ private:
   env_ptr env_;
   group_commit& commit_;
   vnode_table& vnodes_;
-  const lane_state& lane_;
+  std::shared_future<void> row_load_;
   key_turns turns_;
 };
 

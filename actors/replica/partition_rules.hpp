@@ -61,8 +61,11 @@ public:
 
   /// True while the shard runs on its lane, whose clients and links wait for it.
   bool on_lane() const;
-  /// Announces that on_written() will read this key. If it is cold, the replica leaves its lane before it flushes.
-  void read_before_flush(vnode_id place, std::string_view key) const;
+  /// Work needs the disk, so the replica leaves its lane after this message, and flushes there.
+  void leave_lane() const;
+  /// Loads keys that are read soon, all at the same time. On a lane it calls leave_lane() and returns false instead of
+  /// waiting.
+  bool read_ahead(const std::vector<storage::store::key_ref>& keys) const;
   /// True between two slices of a long_turn. Only reads may be answered then.
   bool is_between_slices() const;
 

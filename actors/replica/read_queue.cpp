@@ -90,11 +90,11 @@ void read_queue::answer_some(size_t from, size_t to, bool late, std::vector<read
   keys.reserve(to - from);
   for (size_t i = from; i < to; ++i)
     keys.push_back({reads_[i].at->node.id(), reads_[i].key});
-  std::vector<size_t> large; // Reading their rows changes the cache, so it has to follow the visits.
+  std::vector<read> large; // Reading their rows changes the cache, so it has to follow the visits.
   auto visit = [&](size_t i, std::string_view stored, const storage::status& what) {
     const auto& r = reads_[from + i];
     if (protocol::convergent::is_head(stored))
-      return large.push_back(from + i);
+      return large.push_back(r);
     constexpr size_t slow_object_bytes = 16 << 10; // Decoding its members takes as long as a read from the disk.
     auto is_slow = stored.size() >= slow_object_bytes && r.at->node.rule() == conflict_rule::crdt;
     auto spared = late && is_slow ? answer_without_disk(r, late) : std::nullopt;
@@ -111,15 +111,37 @@ void read_queue::answer_some(size_t from, size_t to, bool late, std::vector<read
   commit_.objects().read(keys, std::ref(visit), std::ref(spares), kept != nullptr ? &cold : nullptr);
   for (auto i : cold)
     kept->push_back(std::move(reads_[from + i]));
-  for (auto i : large)
-    answer_large(std::move(reads_[i]), answer);
+  answer_large(std::move(large), kept, answer);
 }
 
+/// Each try of a read finds one more of its cold rows, and the rows of all reads are loaded at the same time.
 /// The head and the rows of a large key may differ in age while a batch waits, so the read waits too.
-void read_queue::answer_large(read r, const answer_fn& answer) {
-  auto is_answered = false;
-  if (!commit_.waiting() && key_turns::try_quickly([&] { is_answered = read_large(r, false, answer); }) && is_answered)
-    return;
+void read_queue::answer_large(std::vector<read> all, std::vector<read>* kept, const answer_fn& answer) {
+  constexpr int tries_max = 8;
+  for (int tries = 1; !all.empty(); ++tries) {
+    std::vector<std::shared_future<void>> loads;
+    for (auto& r : std::exchange(all, {})) {
+      auto is_answered = false;
+      convergent_.take_row_load();
+      if (!commit_.waiting() && key_turns::try_quickly([&] { is_answered = read_large(r, false, answer); }) &&
+          is_answered)
+        continue;
+      auto load = convergent_.take_row_load();
+      if (!load.valid() || tries == tries_max) {
+        queue_large(std::move(r), answer);
+      } else if (kept != nullptr) {
+        kept->push_back(std::move(r));
+      } else {
+        all.push_back(std::move(r));
+        loads.push_back(std::move(load));
+      }
+    }
+    for (const auto& x : loads)
+      x.wait();
+  }
+}
+
+void read_queue::queue_large(read r, const answer_fn& answer) {
   convergent_keys::long_request request{r.source, r.request, r.at->id, r.key.size() + r.selection.size()};
   auto serve = [this, id = request.vnode, queued = std::move(r)](const answer_fn& later) mutable {
     queued.at = vnodes_.get(id);

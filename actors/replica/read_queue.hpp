@@ -48,7 +48,8 @@ private:
   std::optional<replica_answer> answer_without_disk(const read& r, bool late);
   replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what,
                            bool is_selected = false);
-  void answer_large(read r, const answer_fn& answer);
+  void answer_large(std::vector<read> all, std::vector<read>* kept, const answer_fn& answer);
+  void queue_large(read r, const answer_fn& answer);
   /// @param may_write it runs as a job. @returns false if it has to.
   bool read_large(const read& r, bool may_write, const answer_fn& answer);
   std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;

@@ -143,6 +143,7 @@ void on_primary_tick(replica_self self) {
   self->state.ticks = false;
   self->state.jobs.run<needs::writable_store>([self] {
     auto& st = self->state;
+    st.work->set_on_lane(self->on_loop());
     auto wanted = st.work->on_time(st.leaves, answers(self));
     if (!wanted.empty() && st.ring_manager)
       self->send(st.ring_manager, roles_wanted{st.work->epoch(), std::move(wanted)});

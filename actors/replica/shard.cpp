@@ -168,15 +168,7 @@ bool shard::read_ahead(const std::vector<const replica_op*>& writes) {
         (rules->reads_first(*op) || at->node.rule() == conflict_rule::crdt || (op->remove && at->overdue.is_at_limit)))
       keys.push_back({at->node.id(), op->key});
   }
-  if (!lane_.is_on_lane) {
-    commit_.objects().read_ahead(keys);
-    return true;
-  }
-  auto is_cold = [this](const auto& x) { return commit_.objects().is_cold(x.vnode, x.key); };
-  if (std::none_of(keys.begin(), keys.end(), is_cold))
-    return true;
-  lane_.has_cold_work = true;
-  return false;
+  return shard_context{parts_}.read_ahead(keys);
 }
 
 bool shard::upkeep_reads_keys() {
@@ -204,10 +196,10 @@ storage::status shard::write_and_answer(const answer_fn& answer) {
   auto written = commit_.waiting() ? storage::status{} : commit_.write_or_wait(answer);
   if (!written.ok())
     return written;
-  if (!lane_.is_on_lane)
+  if (!parts_.on_lane)
     reads_.answer_reads(answer);
   else if (!reads_.answer_warm_reads(answer))
-    lane_.has_cold_work = true;
+    parts_.has_cold_work = true;
   tell_partitions([&answer](own_partitions& x) { x.answer(answer); });
   return {};
 }

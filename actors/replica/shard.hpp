@@ -77,10 +77,10 @@ public:
   /// Loads the keys that these writes read, all at the same time. On a lane it does not wait for them.
   /// @returns false if the writes have to wait until the replica has left its lane.
   bool read_ahead(const std::vector<const replica_op*>& writes);
-  /// Set before handle() and flush().
-  void set_on_lane(bool on) { lane_.is_on_lane = on; }
+  /// Set before handle(), on_time() and flush().
+  void set_on_lane(bool on) { parts_.on_lane = on; }
   /// True once after work has been put off. The replica must then leave its lane, and flush again.
-  bool take_cold_work() { return std::exchange(lane_.has_cold_work, false); }
+  bool take_cold_work() { return std::exchange(parts_.has_cold_work, false); }
   /// True if tombstones(), pruner() or convergent() may read keys for their upkeep.
   bool upkeep_reads_keys();
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer);
@@ -187,15 +187,14 @@ private:
   group_commit commit_;
   shard_clock clock_;
   vnode_table vnodes_;
-  lane_state lane_;
-  convergent_keys convergent_{env_, commit_, vnodes_, lane_};
+  convergent_keys convergent_{env_, commit_, vnodes_};
   read_queue reads_{env_, commit_, vnodes_, convergent_};
   catch_up_pages pages_{env_, commit_, clock_, vnodes_, convergent_};
   refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_, convergent_};
   scrub_reader scrub_{env_, commit_, clock_, vnodes_, convergent_};
   tombstone_gc tombstones_{env_, commit_, clock_, vnodes_, convergent_};
   due_pruner pruner_{env_, commit_, vnodes_};
-  shard_parts parts_{env_, commit_, clock_, vnodes_, reads_, convergent_, lane_};
+  shard_parts parts_{env_, commit_, clock_, vnodes_, reads_, convergent_};
   std::array<std::unique_ptr<partition_rules>, protocol::bucket_modes.size()> rules_;
   struct waiting_report {
     shard_report what;

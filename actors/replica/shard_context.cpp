@@ -1,6 +1,7 @@
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/shard_parts.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema {
@@ -31,11 +32,18 @@ void shard_context::read(size_t source, replica_op& op, held_vnode& at, const an
 
 bool shard_context::take_fresh_read() const { return parts_.reads.take_fresh_read(); }
 
-bool shard_context::on_lane() const { return parts_.lane.is_on_lane; }
+bool shard_context::on_lane() const { return parts_.on_lane; }
+void shard_context::leave_lane() const { parts_.has_cold_work = true; }
 
-void shard_context::read_before_flush(vnode_id place, std::string_view key) const {
-  auto& lane = parts_.lane;
-  lane.has_cold_work = lane.has_cold_work || (lane.is_on_lane && objects().is_cold(place, key));
+bool shard_context::read_ahead(const std::vector<storage::store::key_ref>& keys) const {
+  auto is_cold = [this](const auto& x) { return objects().begin_load(x.vnode, x.key).valid(); };
+  if (!on_lane()) {
+    objects().read_ahead(keys);
+  } else if (std::any_of(keys.begin(), keys.end(), is_cold)) {
+    leave_lane();
+    return false;
+  }
+  return true;
 }
 
 bool shard_context::is_between_slices() const { return parts_.commit.is_between_slices(); }

@@ -15,8 +15,9 @@ struct shard_parts {
   vnode_table& vnodes;
   read_queue& reads;
   convergent_keys& convergent;
-  lane_state& lane;
   log_outbox outgoing{};
+  bool on_lane = false;       ///< Clients or peers wait for what the shard does now, so it must not wait for the disk.
+  bool has_cold_work = false; ///< Work has been put off because it needs the disk. The replica has to leave the lane.
   uint64_t refused = 0;
 };
 

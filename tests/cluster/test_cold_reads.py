@@ -108,6 +108,29 @@ class ColdReads(ClusterCase):
         self.assert_others_are_served_beside(("HGET", "large", "1500"), value)
         self.assert_others_are_served_beside(("HSET", "large", "2500", 1), 0)
 
+    def test_of_the_rows_of_large_convergent_keys(self):
+        value = self.random.randbytes(100)
+        fields = [x for i in range(600) for x in (f"{i:03}", value)]
+        keys = keys_of("hash")[:2 * AT_ONCE]
+        self.start_cold({"r": 1, "w": 1, "conflict": "crdt"}, [("HSET", key, *fields) for key in keys])
+        self.assertEqual([self.node.ask("HLEN", key) for key in keys], [600] * len(keys))
+        self.assertEqual(self.overlapping(*([("HGET", key, "300")] for key in keys)), [value] * len(keys))
+
+    def test_expiry_blocks_no_lane_and_a_read_that_hangs_makes_the_node_unfit(self):
+        value = self.random.randbytes(3000)
+        # The deadlines are spread, so that some keys are left however long the restart takes.
+        writes = [("SET", key, value, "EX", 3 + i) for i, key in enumerate(keys_of("k"))]
+        self.start_cold({"mode": "strong", "transactions": "bucket"}, writes)
+        self.held.write_text("")
+        self.hold.touch()
+        try:
+            wait_until(lambda: self.held.stat().st_size > 0, 60, "the sweep reads from the disk")
+            self.assertEqual(self.node.ask("PING"), "PONG")
+            wait_until(lambda: "unfit: the disk does not complete a read" in self.node.log_text(), 30, "the node notices")
+        finally:
+            self.hold.unlink()
+        wait_until(lambda: self.node.ask("DBSIZE") in range(2 * KEYS - 8), 30, "the sweep goes on")
+
     def test_of_the_pages_of_collections(self):
         value = self.random.randbytes(100)
         fields = [("HSET", "hash", f"{i:04}", value) for i in range(3000)]

@@ -256,7 +256,7 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
   if (lww && at.state != protocol::vnode_state::complete)
     a.time = time_unknown;
   if (may_lose) {
-    context_.read_before_flush(at.node.id(), op.key);
+    context_.read_ahead({{at.node.id(), op.key}}); // If the key is cold, on_written() then runs off the lane.
     comparisons_.push_back({context_.writes().size(), at.node.id(), std::move(op.key), id});
   }
   const auto& bucket = *context_.ring().find_bucket(op.bucket);

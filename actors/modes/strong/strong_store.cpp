@@ -182,6 +182,24 @@ void strong_store::scan_due(const due_key& first, const std::function<bool(uint6
       [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
 }
 
+bool strong_store::try_scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) {
+  if (!context_.on_lane())
+    return log_store::try_scan_due(first, visit);
+  auto scanned = context_.store().try_scan_due_entries_from(
+      id_, {first.first, first.second}, UINT64_MAX,
+      [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); });
+  scanned ? check(*scanned) : context_.leave_lane();
+  return scanned.has_value();
+}
+
+bool strong_store::try_load(const std::vector<std::string_view>& keys) {
+  std::vector<storage::store::key_ref> located;
+  located.reserve(keys.size());
+  for (auto key : keys)
+    located.push_back(locate(key));
+  return context_.read_ahead(located);
+}
+
 void strong_store::purge() {
   batch().drop_objects(id_);
   batch().drop_objects(storage::place_of_pages(id_));

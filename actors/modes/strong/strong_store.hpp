@@ -47,6 +47,8 @@ public:
   void remove_due(uint64_t due_ms, const std::string& key) override;
   void scan_due(const due_key& first,
                 const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) override;
+  bool try_scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) override;
+  bool try_load(const std::vector<std::string_view>& keys) override;
   void purge() override;
   void clear() override;
   void save(const std::string& state) override;

@@ -285,7 +285,7 @@ void partition::do_chores(wall_time wall, size_t expired_max, size_t fields_max)
   if (primary_)
     primary_->do_chores(wall, expired_max, fields_max);
   else
-    has_due_entries_ = sweep_expired(parts_, nullptr, wall, expired_max);
+    has_due_entries_ = sweep_expired(parts_, nullptr, wall, expired_max, 0, true);
 }
 
 std::optional<partition_counts> partition::counts() const {

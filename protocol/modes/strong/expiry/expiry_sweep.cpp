@@ -40,6 +40,16 @@ struct key_sweep {
   }
 };
 
+/// As log_store::try_load, for the next group after the first `loaded` keys, which it adds to that number. A step may
+/// end at any key, so the groups begin small.
+bool load_group(log_store& store, const std::vector<log_store::due_key>& due, size_t& loaded) {
+  constexpr size_t group_max = 32;
+  std::vector<std::string_view> keys;
+  for (auto end = std::min(loaded + std::clamp<size_t>(loaded, 1, group_max), due.size()); loaded < end; ++loaded)
+    keys.emplace_back(due[loaded].second);
+  return store.try_load(keys);
+}
+
 } // namespace
 
 void sweep_soon(replica_parts& replica, const std::string& key, uint64_t now_ms) {
@@ -50,7 +60,8 @@ void sweep_soon(replica_parts& replica, const std::string& key, uint64_t now_ms)
 }
 
 /// The primary meets each entry twice: it removes the key, and drops the entry once that removal is stored.
-bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max, size_t fields_max) {
+bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max, size_t fields_max,
+                   bool is_chore) {
   constexpr tunable<uint64_t> again_ms{1000, 100, 2000}; // For keys whose removal has not been stored yet.
   constexpr size_t name_bytes_per_key = 512, bytes_per_key = 4096;
   auto& queue = replica.copy.deadlines();
@@ -59,20 +70,27 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
   std::vector<log_store::due_key> due;
   log_store::due_key next{UINT64_MAX, {}};
   size_t bytes = 0;
-  replica.store.scan_due(queue.first, [&](uint64_t due_ms, const std::string& key) {
+  auto take = [&](uint64_t due_ms, const std::string& key) {
     auto takes = due_ms <= wall.ms && due.size() < 2 * keys_max && bytes < keys_max * name_bytes_per_key;
     (takes ? due.emplace_back() : next) = {due_ms, key};
     bytes += key.size();
     pause_point();
     return takes;
-  });
+  };
+  if (!is_chore)
+    replica.store.scan_due(queue.first, take);
+  else if (!replica.store.try_scan_due(queue.first, take))
+    return true;
   queue.first = next;
   key_sweep sweep{wall.ms, fields_max};
   auto changed = keys != nullptr ? keys->open.keys().size() : 0;
-  size_t waiting = 0;
+  size_t waiting = 0, loaded = 0;
+  auto is_cold = false;
   bytes = 0;
   for (const auto& x : due) {
-    if (waiting == (keys != nullptr ? keys_max : 1) || bytes >= keys_max * bytes_per_key) {
+    auto is_full = waiting == (keys != nullptr ? keys_max : 1) || bytes >= keys_max * bytes_per_key;
+    is_cold = !is_full && is_chore && &x == due.data() + loaded && !load_group(replica.store, due, loaded);
+    if (is_full || is_cold) {
       next = x;
       break;
     }
@@ -100,7 +118,7 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
   auto has_keys_left = queue.look_at_ms <= wall.ms && !is_stuck;
   if (sweep.has_fields_left || sweep.meets_locks)
     queue.look_at_ms = std::min(queue.look_at_ms, wall.ms);
-  return has_keys_left || (sweep.has_fields_left && fields_max > 0);
+  return is_cold || has_keys_left || (sweep.has_fields_left && fields_max > 0);
 }
 
 } // namespace crema::protocol::strong

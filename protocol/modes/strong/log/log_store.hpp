@@ -61,6 +61,14 @@ public:
   /// Visits the due entries from `first` on, the earliest first.
   virtual void scan_due(const due_key& first,
                         const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) = 0;
+  // These two are for chores. They return false if this thread must not wait for the disk. The chore then has to ask
+  // for another step, which runs where it may.
+  virtual bool try_scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) {
+    scan_due(first, visit);
+    return true;
+  }
+  /// Brings these keys into memory, all at the same time.
+  virtual bool try_load(const std::vector<std::string_view>& /*keys*/) { return true; }
   /// Removes all keys, pages and due entries. The cost does not depend on their number.
   virtual void purge() = 0;
   /// Removes all keys and pages, and the log.

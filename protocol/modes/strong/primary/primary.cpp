@@ -319,8 +319,8 @@ void primary::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
     return;
   evictor_.do_chores(wall, leader_.committed());
   if (!sweeps_after_ || *sweeps_after_ <= leader_.committed())
-    sweeps_after_ =
-        sweep_expired(replica_, &keys_, wall, expired_max, fields_max) ? std::optional{open.newest()} : std::nullopt;
+    sweeps_after_ = sweep_expired(replica_, &keys_, wall, expired_max, fields_max, true) ? std::optional{open.newest()}
+                                                                                         : std::nullopt;
 }
 
 void primary::serve_waiters(wall_time wall, lease_instant now, bool may_change_keys) {

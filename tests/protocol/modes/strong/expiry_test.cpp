@@ -1,4 +1,5 @@
 // Expiry in a strong bucket when clocks differ.
+#include "tests/protocol/modes/strong/lone_primary.hpp"
 #include "tests/protocol/modes/strong/three_replicas.hpp"
 
 #include <gtest/gtest.h>
@@ -34,6 +35,24 @@ TEST_F(StrongExpiry, NothingDependsOnATimeThatIsNotConfirmed) {
   wall = right;
   EXPECT_EQ(ask({"GET", "lock"}), "mine");
   EXPECT_EQ(ask({"GET", "other"}), "nil");
+}
+
+TEST(StrongExpirySweep, StopsBeforeAColdKeyAndGoesOnThere) {
+  lone_primary p;
+  p.does_chores = false;
+  for (int i = 0; i < 10; ++i)
+    p.run({"SET", "k" + std::to_string(i), "x", "PX", std::to_string(100 + i)});
+  p.now_ms += 1000;
+  p.store.cold_key = "k5";
+  p.tick();
+  EXPECT_EQ(p.store.read("k3"), "");
+  EXPECT_NE(p.store.read("k5"), "");
+  ASSERT_TRUE(p.x.has_chores());
+  p.store.cold_key.clear();
+  p.does_chores = true;
+  p.commit();
+  for (int i = 0; i < 10; ++i)
+    EXPECT_EQ(p.store.read("k" + std::to_string(i)), "") << i;
 }
 
 } // namespace

@@ -4,6 +4,7 @@
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/modes/strong/log/log_store.hpp"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -17,6 +18,7 @@ public:
   int pages_read = 0;
   std::set<std::string> leading_gaps; ///< scan() visits them. They must precede all keys.
   bool is_cold = false;               ///< read_if_loaded() finds nothing in memory.
+  std::string cold_key;               ///< try_load() refuses it.
 
   std::string read(const std::string& key) override {
     pages_read += is_page_name(key) ? 1 : 0;
@@ -25,6 +27,9 @@ public:
   }
   std::optional<std::string> read_if_loaded(const std::string& name) override {
     return is_cold ? std::nullopt : std::optional{read(name)};
+  }
+  bool try_load(const std::vector<std::string_view>& keys) override {
+    return std::none_of(keys.begin(), keys.end(), [this](auto key) { return key == cold_key; });
   }
   void scan(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) override {
     for (auto gap = leading_gaps.upper_bound(after); gap != leading_gaps.end(); ++gap)
