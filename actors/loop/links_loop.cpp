@@ -58,7 +58,10 @@ void links_loop::exec_later(caf::resumable* what) {
     alarm_.ring();
 }
 
-void links_loop::run() { run_until(std::atomic<bool>{false}, false); }
+void links_loop::run() {
+  run_until(std::atomic<bool>{false}, false);
+  standby_.reset(); // The actor system's destructor waits for the end of each thread that has spawned an actor.
+}
 
 void links_loop::run_until(const std::atomic<bool>& ends, bool is_standby) {
   constexpr size_t own_handlers = 2; // The timers and the alarm keep no loop running.

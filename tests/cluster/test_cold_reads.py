@@ -114,7 +114,7 @@ class ColdReads(ClusterCase):
         keys = keys_of("hash")[:2 * AT_ONCE]
         self.start_cold({"r": 1, "w": 1, "conflict": "crdt"}, [("HSET", key, *fields) for key in keys])
         self.assertEqual([self.node.ask("HLEN", key) for key in keys], [600] * len(keys))
-        self.assertEqual(self.overlapping(*([("HGET", key, "300")] for key in keys)), [value] * len(keys))
+        self.assertEqual(self.overlapping([("HGET", key, "300") for key in keys]), [value] * len(keys))
 
     def test_expiry_blocks_no_lane_and_a_read_that_hangs_makes_the_node_unfit(self):
         value = self.random.randbytes(3000)

@@ -84,6 +84,7 @@ TEST_F(LinksLoop, GoesOnWhileABlockingCallHangs) {
     auto own_thread = hangs.get_future().get();
     loop->post([&] {
       EXPECT_FALSE(loop->try_blocking_call([] {})) << "nobody stands in for the standby";
+      system_.spawn([] {}); // From now on, the end of the actor system waits for this thread.
       stands_in.set_value(std::this_thread::get_id());
     });
     EXPECT_NE(stands_in.get_future().get(), own_thread);

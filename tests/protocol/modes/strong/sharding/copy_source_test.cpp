@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <random>
 
 namespace crema::protocol::strong::copy_source_test {
@@ -246,6 +247,28 @@ TEST(CopySource, FailsIfTheScanMissesAKey) {
   x.finish();
   EXPECT_TRUE(x.wants(step_kind::fail));
   EXPECT_FALSE(x.is_held());
+}
+
+TEST(CopySource, NoKeyThatWasFlushedDuringTheCopySurvivesTheSwitch) {
+  for (int keys : {10, 1500}) {
+    sharding x;
+    for (int i = 0; i < keys; ++i)
+      x.source.run({"set", "k" + std::to_string(i), "old"});
+    x.publish();
+    auto is_empty = [](const lone_primary& target) { return sharding::content_of(target).empty(); };
+    for (int i = 0; i < 100 && std::all_of(x.targets.begin(), x.targets.end(), is_empty); ++i)
+      x.advance();
+    ASSERT_FALSE(x.is_held()) << keys;
+    x.source.run({"flushdb"});
+    x.source.run({"set", "k0", "new"});
+    x.finish();
+    if (keys > 1000) { // The job begins again with an empty target.
+      EXPECT_TRUE(x.wants(step_kind::restart));
+    } else {
+      EXPECT_TRUE(x.wants(step_kind::switch_over));
+      x.expect_same_content();
+    }
+  }
 }
 
 TEST(CopySource, BeginsAgainInsteadOfRememberingTooManyKeys) {
