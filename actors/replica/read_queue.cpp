@@ -109,8 +109,9 @@ void read_queue::answer_some(size_t from, size_t to, bool late, std::vector<read
   };
   std::vector<size_t> cold;
   commit_.objects().read(keys, std::ref(visit), std::ref(spares), kept != nullptr ? &cold : nullptr);
-  for (auto i : cold)
-    kept->push_back(std::move(reads_[from + i]));
+  if (kept != nullptr)
+    for (auto i : cold)
+      kept->push_back(std::move(reads_[from + i]));
   answer_large(std::move(large), kept, answer);
 }
 

@@ -150,7 +150,10 @@ struct adopting_node {
     return (later - now) / 1ms;
   }
   int64_t ms_until_vote() const {
-    return ms_until([](auto& x, auto then) { return !x.cast_fencing_votes({b}, then).empty(); });
+    return ms_until([](auto& x, auto then) {
+      x.on_lease_request(c, 1, then, 450ms); // Only b is silent.
+      return !x.cast_fencing_votes({b}, then).empty();
+    });
   }
   int64_t ms_until_drop() const {
     return ms_until([](auto& x, auto then) { return x.has_lapsed(b, at(0ms), then); });
