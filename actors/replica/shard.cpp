@@ -199,7 +199,7 @@ storage::status shard::write_and_answer(const answer_fn& answer) {
   if (!parts_.on_lane)
     reads_.answer_reads(answer);
   else if (!reads_.answer_warm_reads(answer))
-    parts_.has_cold_work = true;
+    shard_context{parts_}.leave_lane();
   tell_partitions([&answer](own_partitions& x) { x.answer(answer); });
   return {};
 }
