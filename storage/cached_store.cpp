@@ -324,7 +324,13 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
 
 store::read_result cached_store::get(vnode_id vnode, std::string_view key) { return *find(vnode, key, true); }
 
-std::optional<store::read_result> cached_store::latest(vnode_id vnode, std::string_view key, bool may_wait) {
+store::read_result cached_store::latest(vnode_id vnode, std::string_view key) { return *find_latest(vnode, key, true); }
+
+std::optional<store::read_result> cached_store::try_latest(vnode_id vnode, std::string_view key) {
+  return find_latest(vnode, key, false);
+}
+
+std::optional<store::read_result> cached_store::find_latest(vnode_id vnode, std::string_view key, bool may_wait) {
   keys_.write(key_, vnode, key);
   if (auto found = batch_->updated.find(key_); found != batch_->updated.end())
     return store::read_result{found->second.empty() ? std::nullopt : std::optional{found->second}, {}};

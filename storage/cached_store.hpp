@@ -58,8 +58,9 @@ public:
   store::read_result get(vnode_id vnode, std::string_view key);
   /// Like get(), but returns nothing if the read would have to wait for the disk.
   std::optional<store::read_result> try_get(vnode_id vnode, std::string_view key);
-  /// Like get() or try_get(), but also sees the batch's update() calls.
-  std::optional<store::read_result> latest(vnode_id vnode, std::string_view key, bool may_wait = true);
+  /// Like get() and try_get(), but they also see the batch's update() calls.
+  store::read_result latest(vnode_id vnode, std::string_view key);
+  std::optional<store::read_result> try_latest(vnode_id vnode, std::string_view key);
   /// True if a key of this name held a large convergent object when it was last read.
   bool is_large(std::string_view key) const { return !large_.empty() && large_.count(object_cache::hash(key)) > 0; }
 
@@ -83,6 +84,7 @@ private:
   static constexpr uint64_t admitted_every = 7;
 
   std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait);
+  std::optional<store::read_result> find_latest(vnode_id vnode, std::string_view key, bool may_wait);
   void note_size(std::string_view key, std::string_view object);
 
   std::shared_ptr<store> below_;

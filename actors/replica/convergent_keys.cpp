@@ -13,7 +13,7 @@ public:
       : commit_(commit), load_(load), at_(at), answer_(answer), place_(storage::place_of_pages(at.node.id())) {}
 
   std::string get(std::string_view name) override {
-    auto row = commit_.objects().latest(place_, name, false);
+    auto row = commit_.objects().try_latest(place_, name);
     if (!row) {
       load_ = commit_.objects().begin_load(place_, name);
       key_turns::end_quick_try();
@@ -103,7 +103,7 @@ void convergent_keys::queue(const long_request& x, std::function<bool(const answ
 }
 
 result<std::string> convergent_keys::record_of(const held_vnode& at, std::string_view key) {
-  auto stored = *commit_.objects().latest(at.node.id(), key);
+  auto stored = commit_.objects().latest(at.node.id(), key);
   CREMA_CHECK(to_result(stored.what));
   return std::move(stored.object).value_or("");
 }
