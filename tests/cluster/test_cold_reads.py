@@ -71,6 +71,17 @@ class ColdReads(ClusterCase):
     def test_across_partitions(self):
         self.check_strong_bucket("slot")
 
+    def test_a_flush_of_few_keys_across_partitions_does_not_wait_for_the_disk(self):
+        self.start_with_strings({"mode": "strong", "transactions": "slot"}, "k")
+        self.hold.touch()
+        try:
+            with self.node.client(10 * SLOWNESS) as client:
+                self.assertEqual(client.call("FLUSHDB"), "OK")
+        finally:
+            self.hold.unlink()
+        self.assertEqual(self.node.ask("DBSIZE"), 0)
+        self.assertEqual(self.node.ask("MGET", *keys_of("k")), [None] * KEYS)
+
     def test_in_an_eventual_bucket(self):
         self.start_with_strings({"r": 1, "w": 1}, "mget", "pipe")
         self.assertEqual(self.overlapping([("MGET", *keys_of("mget"))]), [[self.value] * KEYS])

@@ -11,6 +11,14 @@ using protocol::strong::is_page_name;
 using protocol::strong::page_prefix;
 using protocol::strong::position;
 
+namespace {
+
+auto with_owned_key(const std::function<bool(uint64_t, const std::string&)>& visit) {
+  return [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); };
+}
+
+} // namespace
+
 storage::write_batch& strong_store::batch() {
   unwritten_ = true;
   return context_.batch();
@@ -107,6 +115,13 @@ void strong_store::scan(const std::string& after,
   scan_keys(after, nullptr, visit);
 }
 
+bool strong_store::scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) {
+  auto scanned = context_.store().scan_with_gaps(id_, {}, {false}, visit);
+  if (scanned)
+    check(*scanned);
+  return scanned.has_value();
+}
+
 void strong_store::probe(const std::string& after, scan_series& series,
                          const std::function<bool(std::string_view, std::string_view)>& visit) {
   scan_keys(after, &series, visit);
@@ -177,17 +192,14 @@ void strong_store::add_due(uint64_t due_ms, const std::string& key) { batch().ad
 void strong_store::remove_due(uint64_t due_ms, const std::string& key) { batch().remove_due(id_, due_ms, key); }
 
 void strong_store::scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) {
-  check(context_.store().scan_due_entries_from(
-      id_, {first.first, first.second}, UINT64_MAX,
-      [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
+  check(context_.store().scan_due_entries_from(id_, {first.first, first.second}, UINT64_MAX, with_owned_key(visit)));
 }
 
 bool strong_store::try_scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) {
   if (!context_.on_lane())
     return log_store::try_scan_due(first, visit);
-  auto scanned = context_.store().try_scan_due_entries_from(
-      id_, {first.first, first.second}, UINT64_MAX,
-      [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); });
+  auto scanned =
+      context_.store().try_scan_due_entries_from(id_, {first.first, first.second}, UINT64_MAX, with_owned_key(visit));
   scanned ? check(*scanned) : context_.leave_lane();
   return scanned.has_value();
 }

@@ -30,7 +30,12 @@ public:
                      const std::function<bool(std::string_view, std::string_view)>& visit) {
     scan(after, visit);
   }
-  /// The same for pages. @param after a page's name, or empty.
+  /// Scans from the first key on, but stops and returns false instead of waiting for the disk.
+  virtual bool scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) {
+    scan({}, visit);
+    return true;
+  }
+  /// Like scan(), for pages. @param after a page's name, or empty.
   virtual void scan_pages(const std::string& after,
                           const std::function<bool(std::string_view name, std::string_view object)>& visit) = 0;
   /// The same for all records, in the order of name_precedes().

@@ -74,18 +74,18 @@ void serve_remote_waiters(primary_keys& all, record_query& query, lease_instant 
 }
 
 /// The keys that the store or the open entry has, whether they have expired or not.
-/// Nothing: they are many, or lie among many deleted ones.
+/// Nothing: they are many, lie among many deleted ones, or would have to come from the disk.
 std::optional<std::set<std::string>> few_keys_of(primary_keys& all) {
   if (!all.has_few_keys())
     return std::nullopt;
   std::set<std::string> keys;
   size_t gaps = 0;
-  all.replica.store.scan({}, [&](std::string_view key, std::string_view object) {
+  auto is_loaded = all.replica.store.scan_if_loaded([&](std::string_view key, std::string_view object) {
     if (!object.empty())
       keys.emplace(key);
     return !object.empty() || ++gaps < page_gaps_max();
   });
-  if (gaps == page_gaps_max())
+  if (!is_loaded || gaps == page_gaps_max())
     return std::nullopt;
   for (const auto& change : all.open.keys())
     keys.insert(change.first);
