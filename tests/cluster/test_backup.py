@@ -237,7 +237,7 @@ class Refused(BackupCase):
             node.kill()
             if is_wiped:
                 shutil.rmtree(node.entry["data_dir"])
-            node.start()
+            node.start().wait_ready()
             wait_until(lambda: node.status()["founding_id"], 30 * SLOWNESS, "the node knows its founding")
             told = self.crema(cluster, "backup", directory, code=code)[1]
         self.assertIn("a directory for each cluster", told)

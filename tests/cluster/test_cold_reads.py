@@ -24,6 +24,7 @@ class ColdReads(ClusterCase):
         """One node that has run the commands, and has been restarted on a disk whose reads can be held."""
         cluster = self.cluster(1, buckets=[{"name": "app", "db": 0, "n": 1, **bucket}], partitions=8,
                                timeouts={"read_ms": PATIENCE_MS, "write_ms": PATIENCE_MS}, limits={"backlog_ms": 0})
+        self.is_strong = bucket.get("mode") == "strong"
         self.node, self.hold, self.held = cluster["n1"], cluster.directory / "hold", cluster.directory / "held"
         with self.node.client(30 * SLOWNESS) as client:
             self.assertEqual([x for x in client.pipeline(commands) if isinstance(x, resp.Error)], [])
@@ -45,10 +46,22 @@ class ColdReads(ClusterCase):
             try:
                 for client, commands in zip(clients, pipelines):
                     client.socket.sendall(b"".join(map(resp.encode, commands)))
-                wait_until(lambda: self.held.stat().st_size >= AT_ONCE, 10 * SLOWNESS, f"the reads of {pipelines[0][0][0]} overlap")
+                passed = 0 if self.is_strong else self.pass_small_first_batch()
+                wait_until(lambda: self.held.stat().st_size >= passed + AT_ONCE, 10 * SLOWNESS, f"reads of {pipelines[0][0][0]} overlap")
             finally:
                 self.hold.unlink()
             return [client.read_reply() for client, commands in zip(clients, pipelines) for _ in commands]
+
+    def pass_small_first_batch(self):
+        """An eventual replica waits for one batch at a time, and the requests that arrive meanwhile are its next batch.
+        -> the number of reads that have been let through."""
+        wait_until(lambda: self.held.stat().st_size > 0, 10 * SLOWNESS, "a read waits for the disk")
+        with contextlib.suppress(AssertionError):
+            wait_until(lambda: self.held.stat().st_size >= AT_ONCE, 2 * SLOWNESS, "the first batch is large")
+            return 0
+        passed = self.held.stat().st_size
+        self.hold.write_text("x")
+        return passed
 
     def start_with_strings(self, bucket, *names):
         self.value = self.random.randbytes(3000)
@@ -83,9 +96,10 @@ class ColdReads(ClusterCase):
         self.assertEqual(self.node.ask("MGET", *keys_of("k")), [None] * KEYS)
 
     def test_in_an_eventual_bucket(self):
-        self.start_with_strings({"r": 1, "w": 1}, "mget", "pipe")
+        self.start_with_strings({"r": 1, "w": 1}, "mget", "pipe", "many")
         self.assertEqual(self.overlapping([("MGET", *keys_of("mget"))]), [[self.value] * KEYS])
         self.assertEqual(self.overlapping([("GET", key) for key in keys_of("pipe")]), [self.value] * KEYS)
+        self.assertEqual(self.overlapping(*([("GET", key)] for key in keys_of("many"))), [self.value] * KEYS)
 
     def test_of_the_writes_of_a_convergent_bucket(self):
         value = self.random.randbytes(3000)
@@ -122,10 +136,11 @@ class ColdReads(ClusterCase):
     def test_of_the_rows_of_large_convergent_keys(self):
         value = self.random.randbytes(100)
         fields = [x for i in range(600) for x in (f"{i:03}", value)]
-        keys = keys_of("hash")[:2 * AT_ONCE]
+        keys = keys_of("hash")[:3 * AT_ONCE]
         self.start_cold({"r": 1, "w": 1, "conflict": "crdt"}, [("HSET", key, *fields) for key in keys])
         self.assertEqual([self.node.ask("HLEN", key) for key in keys], [600] * len(keys))
         self.assertEqual(self.overlapping([("HGET", key, "300") for key in keys]), [value] * len(keys))
+        self.assertEqual(self.overlapping(*([("HGET", key, "500")] for key in keys)), [value] * len(keys))
 
     def test_expiry_blocks_no_lane_and_a_read_that_hangs_makes_the_node_unfit(self):
         value = self.random.randbytes(3000)
