@@ -3,6 +3,7 @@
 import random
 
 import resp
+from harness import SANITIZED
 from test_backup_collections import CollectionCase
 from test_convergent import wait_for_periods
 
@@ -71,7 +72,8 @@ class ConvergentCommands(CollectionCase):
                 self.assertEqual(replies_of(crema, commands, False), replies_of(redis, commands, False))
 
     def test_intersections_and_differences_of_small_and_large_keys(self):
-        cluster, (_, port) = wait_for_periods(self.cluster(buckets=BUCKETS, partitions=8)), self.redis_server()
+        patience = {"timeouts": {"read_ms": 30_000}} if SANITIZED else {}  # The pipeline computes ten times as long.
+        cluster, (_, port) = wait_for_periods(self.cluster(buckets=BUCKETS, partitions=8, **patience)), self.redis_server()
         commands, rng = [("set", "text", 1), ("sadd", "odd", "", "?", 0, 1)], random.Random(1)
         for size, step in ((5, 30), (300, 5), (1500, 3), (2000, 2)):
             members = range(0, size * step, step)
@@ -83,7 +85,7 @@ class ConvergentCommands(CollectionCase):
         for db in (0, 1):
             with resp.Client(port, db=db) as redis, cluster["n1"].client(db=db, timeout=60) as crema:
                 for command, *replies in zip(commands, *(replies_of(x, commands, False) for x in (crema, redis)), strict=True):
-                    self.assertTrue(replies[0] == replies[1], (db, command))
+                    self.assertTrue(replies[0] == replies[1], (db, command, [repr(x)[:200] for x in replies]))
 
     def test_cursors_payloads_and_refusals(self):
         with self.cluster(buckets=BUCKETS, partitions=8)["n1"].client() as client:

@@ -54,6 +54,7 @@ class Strangers(ClusterCase):
 
     def test_what_a_stranger_sends_neither_ends_a_node_nor_swells_it(self):
         cluster = self.cluster(2)
+        before = cluster["n1"].peak_mb()
 
         def message(types, values):
             return lambda actor: frame(1, NODE_ID) + frame(2, b"\0\0\0" + bytes([len(types)]) + types + values, actor)
@@ -66,7 +67,7 @@ class Strangers(ClusterCase):
             self.send(cluster["n1"], make_bytes)
             self.assertEqual(cluster["n1"].ask("SET", "k", "v"), "OK")
         self.assertTrue(cluster["n1"].sees("n2", "up"))
-        self.assertLess(cluster["n1"].peak_mb(), 400)
+        self.assertLess(cluster["n1"].peak_mb() - before, 200)
 
 
 if __name__ == "__main__":
