@@ -6,7 +6,7 @@ import threading
 import time
 
 import resp
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
 
 BUCKETS = [
     {"name": "default", "db": 0},
@@ -327,14 +327,16 @@ class LargeRing(ClusterCase):
 
     def test_nodes_that_adopt_rings_slowly_do_not_depose_each_other(self):
         buckets = [{"name": f"b{db}", "db": db, "mode": "strong", "durability": "interval"} for db in range(3)]
-        cluster = self.cluster(buckets=buckets, partitions=4096, peers={"failover_ms": 400})
+        partitions = 512 if SANITIZED else 4096  # A sanitized node takes more than ten times as long for each.
+        cluster = self.cluster(buckets=buckets, partitions=partitions, peers={"failover_ms": 400})
 
         def is_whole():
             counters = [node.status()["counters"] for node in cluster]
-            return sum(x.get("strong_primaries", 0) for x in counters) == 3 * 4096 and not any(x["strong_owners_lagging"] for x in counters)
+            all_led = sum(x.get("strong_primaries", 0) for x in counters) == 3 * partitions
+            return all_led and not any(x["strong_owners_lagging"] for x in counters)
         wait_until(is_whole, 60 * SLOWNESS, "all replicas are in sync", every=0.5)
         cluster["n2"].kill()
-        wait_until(lambda: self.total([node.status()["counters"] for node in cluster.running()], "strong_primaries") == 3 * 4096,
+        wait_until(lambda: self.total([node.status()["counters"] for node in cluster.running()], "strong_primaries") == 3 * partitions,
                    60 * SLOWNESS, "n1 and n3 lead all partitions", every=0.5)
         cluster["n2"].start().wait_ready()
         wait_until(is_whole, 60 * SLOWNESS, "all replicas are in sync again", every=0.5)
