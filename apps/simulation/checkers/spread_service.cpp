@@ -1,6 +1,7 @@
 #include "apps/simulation/checkers/spread_service.hpp"
 
 #include "apps/simulation/checkers/strong_watch.hpp"
+#include "protocol/modes/strong/primary/snapshots.hpp"
 #include "protocol/modes/strong/primary_spread.hpp"
 
 #include <fmt/format.h>
@@ -18,10 +19,11 @@ void check_primaries_stay_spread(world& w, size_t node) {
       return spread.assigned(x.first, x.second.primary, {}).value_or(x.second.primary) == x.second.primary;
     });
   };
-  // An abandoned snapshot keeps its primary in place until it expires.
-  if (!w.run_until(are_spread, std::chrono::minutes{10}))
+  // An abandoned snapshot keeps its primary in place until it expires, which would also hide a wrong move.
+  if (!w.run_until(w.now() + protocol::strong::snapshots::listing_idle_max) ||
+      !w.run_until(are_spread, std::chrono::minutes{10}))
     return;
-  constexpr int waves = 20;
+  constexpr int waves = 50;
   for (int wave = 0; wave < waves && are_spread(); ++wave) {
     ask_every_primary(w, node);
     if (!w.run_until(w.now() + std::chrono::milliseconds{200}) || !w.await_answers())
