@@ -1,4 +1,4 @@
-// What a node reads from its database once, when it starts: store::load_clocks and store::load_records.
+// The clocks and vnode records that a node reads once, when it starts (store::load_clocks, store::load_records).
 #pragma once
 
 #include "storage/database_reader.hpp"

@@ -277,7 +277,7 @@ public:
   /// The data directories that members have told they have, over links that are there, and this node's.
   std::map<node_id, uint64_t> directories() const;
   const std::map<node_id, uint64_t>& first_met() const { return directories_.first; }
-  /// What tells this cluster from others that were founded from the same file (docs/internals/membership.md).
+  /// The founding id. It tells this cluster from others founded from the same file (docs/internals/membership.md).
   /// Whoever gets a number, at whatever time, gets the same. 0: it cannot be told, or not yet.
   uint64_t founding() const;
   /// The owners that have all they should and can be asked, this node perhaps among them; in ring order.
