@@ -14,10 +14,13 @@ std::string in_words(vnode_id vnode) {
 
 } // namespace
 
-rocksdb::ReadOptions without_caching() {
-  rocksdb::ReadOptions result;
-  result.fill_cache = false;
-  return result;
+const rocksdb::ReadOptions& without_caching() {
+  static const auto options = [] {
+    rocksdb::ReadOptions result;
+    result.fill_cache = false;
+    return result;
+  }();
+  return options;
 }
 
 rocksdb::Status database_reader::read(const rocksdb::ReadOptions& how, column_family which, std::string_view key,
@@ -40,7 +43,7 @@ store::read_result database_reader::get(const rocksdb::ReadOptions& how, vnode_i
 
 std::optional<store::read_result> database_reader::try_get(vnode_id vnode, std::string_view key) const {
   read_scope at_once{false};
-  auto found = get(uncached_, vnode, key);
+  auto found = get(without_caching(), vnode, key);
   return at_once.gave_up() ? std::nullopt : std::optional{std::move(found)};
 }
 
@@ -87,7 +90,7 @@ status database_reader::scan(const rocksdb::ReadOptions& how, vnode_id vnode, st
 
 status database_reader::scan_range(column_family which, const std::string& begin, const std::optional<std::string>& end,
                                    vnode_id vnode, const visitor& visit, const rocksdb::Snapshot* as_of) const {
-  auto options = uncached_;
+  auto options = without_caching();
   options.snapshot = as_of;
   options.max_skippable_internal_keys = as_of != nullptr ? gap_entries : 0;
   return outcome(vnode, walk(options, which, begin, end, visit));

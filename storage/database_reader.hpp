@@ -19,7 +19,7 @@ inline void count_nothing() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable
 
 /// Options that leave the block cache alone. An object is cached above the store, where nobody asks for its neighbours
 /// in the block, and one scan must not evict what clients read. Checksums are verified by default.
-rocksdb::ReadOptions without_caching();
+const rocksdb::ReadOptions& without_caching();
 
 /// Thread-safe.
 class database_reader {
@@ -53,7 +53,6 @@ private:
                        const std::optional<std::string>& end, const Visit& visit, scan_series* series = nullptr) const;
 
   database& database_;
-  const rocksdb::ReadOptions uncached_ = without_caching();
 };
 
 } // namespace crema::storage

@@ -1,7 +1,7 @@
 #include "storage/reclaimer.hpp"
 
 #include "storage/blob_files.hpp"
-#include "storage/checked_iterator.hpp"
+#include "storage/database_reader.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -61,9 +61,7 @@ uint64_t file_bytes_in(database& db, column_family which, const std::string& beg
 }
 
 bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic<bool>& stop) {
-  rocksdb::ReadOptions options;
-  options.fill_cache = false;
-  checked_iterator it{db, cf_data, options, vnode_end(vnode)};
+  checked_iterator it{db, cf_data, without_caching(), vnode_end(vnode)};
   it.seek(vnode_prefix(vnode));
   for (uint64_t left = 0; it.valid() && left < 4 * erased && !stop; ++left)
     it.next();

@@ -83,7 +83,9 @@ public:
   uint64_t written() const override { return database_->db->GetLatestSequenceNumber(); }
   uint64_t synced() const override { return database_->synced.sequence(); }
 
-  read_result get(vnode_id vnode, std::string_view key) const override { return reader_.get(uncached_, vnode, key); }
+  read_result get(vnode_id vnode, std::string_view key) const override {
+    return reader_.get(without_caching(), vnode, key);
+  }
   std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const override {
     return reader_.try_get(vnode, key);
   }
@@ -96,13 +98,13 @@ public:
 
   status scan(vnode_id vnode, std::string_view after,
               const std::function<bool(std::string_view, std::string_view)>& visit) const override {
-    return reader_.scan(uncached_, vnode, after, visit);
+    return reader_.scan(without_caching(), vnode, after, visit);
   }
 
   std::optional<status>
   scan_with_gaps(vnode_id vnode, std::string_view after, scan_options how,
                  const std::function<bool(std::string_view, std::string_view)>& visit) const override {
-    auto options = uncached_;
+    auto options = without_caching();
     options.max_skippable_internal_keys = gap_entries;
     options.fill_cache = how.series != nullptr;
     if (how.may_wait)
@@ -191,7 +193,7 @@ public:
 
   read_result get_meta(std::string_view name) const override {
     std::string value;
-    auto s = reader_.read(uncached_, cf_meta, name_key(name), value);
+    auto s = reader_.read(without_caching(), cf_meta, name_key(name), value);
     if (s.ok())
       return {std::move(value), {}};
     if (s.IsNotFound())
@@ -257,7 +259,6 @@ private:
 
   std::unique_ptr<database> database_;
   database_health& health_;
-  const rocksdb::ReadOptions uncached_ = without_caching();
   database_reader reader_{*database_};
   std::unique_ptr<space_watch> space_; ///< May be null.
   std::atomic<bool> halted_{false};    ///< Were writers, when last tried?

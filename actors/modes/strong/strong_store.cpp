@@ -116,7 +116,13 @@ void strong_store::scan(const std::string& after,
 }
 
 bool strong_store::scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) {
-  auto scanned = context_.store().scan_with_gaps(id_, {}, {false}, visit);
+  return try_scan({}, {false}, visit);
+}
+
+/// Returns false if the scan has stopped because `how` forbids it to wait for the disk.
+bool strong_store::try_scan(const std::string& after, storage::scan_options how,
+                            const std::function<bool(std::string_view, std::string_view)>& visit) {
+  auto scanned = context_.store().scan_with_gaps(id_, after, how, visit);
   if (scanned)
     check(*scanned);
   return scanned.has_value();
@@ -133,16 +139,15 @@ void strong_store::scan_keys(const std::string& after, scan_series* series,
   if (std::exchange(next_read_, {}).choice != if_cold::give_up)
     return check(context_.store().scan_with_gaps(id_, after, {true, series}, visit).value());
   auto reached = after;
-  auto scanned = context_.store().scan_with_gaps(id_, after, {false, series}, [&](auto key, auto object) {
+  auto visit_and_note = [&](auto key, auto object) {
     reached = key;
     return visit(key, object);
-  });
-  if (!scanned) {
-    storage::pending_loads loads;
-    loads.add(context_.store().preload(id_, reached, preloaded_keys));
-    throw not_loaded{std::move(loads)};
-  }
-  check(*scanned);
+  };
+  if (try_scan(after, {false, series}, visit_and_note))
+    return;
+  storage::pending_loads loads;
+  loads.add(context_.store().preload(id_, reached, preloaded_keys));
+  throw not_loaded{std::move(loads)};
 }
 
 void strong_store::scan_log(const std::vector<protocol::dot_range>& ranges,

@@ -74,6 +74,8 @@ public:
 private:
   storage::store::key_ref locate(std::string_view name) const;
   void load_ahead(protocol::strong::read_ahead& ahead, const std::string& cold, storage::pending_loads& loads);
+  bool try_scan(const std::string& after, storage::scan_options how,
+                const std::function<bool(std::string_view, std::string_view)>& visit);
   void scan_keys(const std::string& after, scan_series* series,
                  const std::function<bool(std::string_view, std::string_view)>& visit);
   std::string name_of_uses(size_t piece) const;
