@@ -6,7 +6,6 @@
 #include "protocol/link/disk_level.hpp"
 #include "storage/store.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -30,12 +29,6 @@ struct rocksdb_options {
   std::function<void(const protocol::disk_state&)> tell_space;
   uint64_t reserve_bytes = 0; ///< 0: protocol::default_reserve.
 };
-
-/// How many of the descriptors that a process may have go to table files: the rest is for clients and peers. Fewer open
-/// files cost time, not data.
-constexpr int table_files_for(uint64_t descriptors) {
-  return static_cast<int>(std::clamp<uint64_t>(descriptors / 4, 32, 256));
-}
 
 /// Opens (or, if `create`, makes) the database in directory `path`. All checksums are on; a damaged database is refused
 /// with an error that names the file, never repaired or recreated silently. With `create`, a directory that is missing

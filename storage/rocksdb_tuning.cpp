@@ -69,6 +69,8 @@ rocksdb::DBOptions database_options(const rocksdb_options& options) {
   // write-ahead logs alive.
   result.max_total_wal_size = std::max(4 * options.memtable_bytes, options.table_file_bytes / 8);
   result.max_open_files = options.table_files_max;
+  // The limit is divided among shards, and a full shard closes files. With 64 shards, that begins at half of the limit.
+  result.table_cache_numshardbits = 2;
   result.max_background_jobs = std::max(2, options.background_threads);
   result.max_manifest_file_size = options.table_file_bytes / 4;
   result.manifest_preallocation_size = options.table_file_bytes / 16;

@@ -1,4 +1,4 @@
-// How many files and sockets the process may have open, and so, how many clients it can serve.
+// How many files and sockets the process may have open, and how they are shared between clients and table files.
 #pragma once
 
 #include "config/cluster_config.hpp"
@@ -9,6 +9,8 @@ namespace crema {
 
 /// Raises the soft limit as far as is needed and allowed. Where that is not enough for limits.max_clients, it lowers
 /// this, with a warning: a node without descriptors could neither write its files nor reach its peers.
-void raise_file_limit(config::cluster_config& config, spdlog::logger& log);
+/// The sizes of the caches must be known (config::share_memory).
+/// @returns how many table files the database may keep open.
+int share_file_limit(config::cluster_config& config, spdlog::logger& log);
 
 } // namespace crema

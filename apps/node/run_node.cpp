@@ -27,8 +27,6 @@
 #include <filesystem>
 #include <random>
 
-#include <sys/resource.h>
-
 namespace crema {
 
 namespace {
@@ -218,7 +216,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   prefer_batches(*log);
   config::share_memory(config, me->host, config::usable_memory());
   config::share_cores(config, me->host, config::usable_cores());
-  raise_file_limit(config, *log);
+  auto table_files = share_file_limit(config, *log);
   auto directory = storage::open_data_directory(me->data_dir, identity, storage::current_boot_id());
   if (!directory.opened)
     return refuse(
@@ -237,8 +235,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   options.cache_bytes = size_t{*config.storage.cache_mb} << 20;
   options.memtable_bytes = size_t{config.storage.memtable_mb} << 20;
   options.background_threads = static_cast<int>(config.storage.background_threads);
-  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0)
-    options.table_files_max = storage::table_files_for(files.rlim_cur);
+  options.table_files_max = table_files;
   options.warn = [&log](const std::string& what) { log->warn("{}", what); };
   shared_handle shared;
   options.reserve_bytes = uint64_t{config.storage.reserve_mb} << 20;

@@ -1,6 +1,8 @@
-"""A node that may open few files, and more clients than that allows."""
+"""How a node shares the files that it may open between clients and the database."""
 
+import contextlib
 import os
+import pathlib
 import resource
 import socket
 from unittest import mock
@@ -53,3 +55,25 @@ class FewDescriptors(ClusterCase):
             for client in served:
                 client.close()
         wait_until(lambda: node.ask("PING") == "PONG", 10 * SLOWNESS, "there is a place again")
+
+
+class ManyTableFiles(ClusterCase):
+    def test_they_stay_open_once_they_have_been_read(self):
+        cluster = self.cluster(1, buckets=[{"name": "app", "db": 0, "n": 1, "r": 1, "w": 1}], limits={"max_clients": 100},
+                               storage={"memory_mb": 256, "memtable_mb": 1})
+        node = cluster["n1"]
+        directory = pathlib.Path(node.entry["data_dir"]).resolve()
+        value, keys = os.urandom(MIB), 0
+        with node.client(30 * SLOWNESS) as client:
+            while len(blob_files := set(directory.rglob("*.blob"))) < 320:
+                self.assertEqual(client.call("SET", keys, value), "OK")
+                keys += 1
+        node.terminate()
+        node.start().wait_ready()
+        with node.client(30 * SLOWNESS) as client:
+            for key in range(keys):
+                self.assertTrue(client.call("GET", key) == value, key)
+        for descriptor in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                blob_files.discard(descriptor.readlink())
+        self.assertEqual(len(blob_files), 0)

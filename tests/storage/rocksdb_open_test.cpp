@@ -1,6 +1,5 @@
-// What opening a database says: to whom it belongs, what was lost, and how many files it takes.
+// What opening a database says: to whom it belongs, and what was lost.
 #include "storage/rocksdb_store.hpp"
-#include "storage/rocksdb_tuning.hpp"
 #include "tests/storage/store_contents.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
@@ -109,15 +108,6 @@ TEST_F(RocksdbOpen, TellsTheOwnerOfTheLogWhatACrashHasCost) {
   ASSERT_NE(opened.opened, nullptr) << opened.what.error;
   ASSERT_EQ(warnings.size(), 1U);
   EXPECT_NE(warnings[0].find("the process died were incomplete"), std::string::npos) << warnings[0];
-}
-
-TEST(TableFiles, LeaveMostDescriptorsToClients) {
-  EXPECT_EQ(table_files_for(64), 32);
-  EXPECT_EQ(table_files_for(512), 128);
-  EXPECT_EQ(table_files_for(1'048'576), 256);
-  rocksdb_options options;
-  options.table_files_max = table_files_for(512);
-  EXPECT_EQ(database_options(options).max_open_files, 128);
 }
 
 } // namespace
