@@ -16,9 +16,12 @@ public:
   ~own_thread() { stop(); }
 
   void stop() {
+    if (!thread_.joinable())
+      return;
+    // The supervisor posts the removal of CAF's pipe. If a helper runs that, it has to wake the loop's own thread.
     keeps_running_.reset();
-    if (thread_.joinable())
-      thread_.join();
+    loop_.post([this] { loop_.on_sockets_changed(); });
+    thread_.join();
   }
 
   links_loop& loop() { return loop_; }

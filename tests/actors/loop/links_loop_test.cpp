@@ -66,6 +66,22 @@ TEST_F(LinksLoop, LosesNoWorkAndRunsItOneAtATime) {
   EXPECT_EQ(counts, (std::array<size_t, 3>{chains * steps / 3, chains * steps / 3, chains * steps / 3}));
 }
 
+TEST_F(LinksLoop, StopsWhileAnotherLaneHelpsIt) {
+  EXPECT_TRUE(eventually([this, helped = 0]() mutable {
+    std::promise<bool> same;
+    lanes two{system_, 2};
+    auto* first = &static_cast<links_loop&>(*two.for_actors()[0]);
+    std::this_thread::sleep_for(5ms);
+    static_cast<links_loop&>(*two.for_actors()[1]).post([&same, first] {
+      first->post([&same, giver = std::this_thread::get_id()] {
+        same.set_value(giver == std::this_thread::get_id());
+        std::this_thread::sleep_for(100us); // The request to stop arrives meanwhile.
+      });
+    });
+    return same.get_future().get() && ++helped == 20;
+  }));
+}
+
 TEST_F(LinksLoop, GoesOnWhileABlockingCallHangs) {
   for (auto* loop : {&loop_of(system_), &lane(0), &lane(0)}) {
     std::promise<std::thread::id> hangs, stands_in;
