@@ -157,6 +157,8 @@ class CopiedDirectories(ClusterCase):
         del cluster.nodes["n3"]
         self.move_and_start(cluster)
         wait_until(lambda: node.ctl("force-epoch", "new-disks", "--yes").returncode == 0, RECOVERS, "the epoch is forced")
+        forced = json.loads(node.ask("KV.TOPOLOGY", "SHOW"))["epoch"]
+        wait_until(lambda: node.status()["epoch"] >= forced, RECOVERS, "the status is that of the forced epoch")
         cure = wait_until(lambda: node.status()["strong"][0]["waits_for"], RECOVERS, "the status names a cure")
         plan = cure.split("`")[1].replace("NEW_NODE", "n4").split()
         cluster.newcomer("n4", node).start()
