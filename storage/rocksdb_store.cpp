@@ -44,14 +44,18 @@ public:
     constexpr size_t large_bytes = size_t{8} << 20, many_operations = 20'000;
     if (batch.bytes() >= large_bytes || batch.operations() >= many_operations)
       return std::nullopt;
-    // Each write that is refused counts against the next ones while RocksDB slows writers down: so it is asked first.
-    if ((halted_.load(std::memory_order_relaxed) && is_halted()) || (space_ && space_->holds_writes()))
+    if (space_ && space_->holds_writes())
       return std::nullopt;
-    rocksdb::WriteOptions at_once;
-    at_once.no_slowdown = true;
-    auto written = write_with(at_once, batch);
-    halted_.store(!written, std::memory_order_relaxed);
-    return written;
+    std::optional<status> written;
+    // Each write that is refused counts against the next ones while RocksDB slows writers down: so it is asked first.
+    if (!halted_.load(std::memory_order_relaxed) || !(is_stopped() || is_slowed())) {
+      rocksdb::WriteOptions at_once;
+      at_once.no_slowdown = true;
+      written = write_with(at_once, batch);
+      halted_.store(!written, std::memory_order_relaxed);
+    }
+    // A slowdown can last minutes, and write_later() does not wait for its end. So it must not count as a lack of room.
+    return !written && batch.operations() == 0 && !is_stopped() ? health() : written;
   }
 
   void write_later(std::shared_ptr<write_batch> batch, std::function<void(status)> done) override {
@@ -244,12 +248,11 @@ private:
     return status{};
   }
 
-  /// Are writers stopped or slowed down?
-  bool is_halted() const {
-    uint64_t stopped = 0, rate = 0;
-    database_->db->GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &stopped);
-    database_->db->GetIntProperty(rocksdb::DB::Properties::kActualDelayedWriteRate, &rate);
-    return stopped != 0 || rate != 0;
+  bool is_stopped() const { return is_set(rocksdb::DB::Properties::kIsWriteStopped); }
+  bool is_slowed() const { return is_set(rocksdb::DB::Properties::kActualDelayedWriteRate); }
+  bool is_set(const std::string& property) const {
+    uint64_t value = 0;
+    return database_->db->GetIntProperty(property, &value) && value != 0;
   }
 
   status fail(const std::string& action, const rocksdb::Status& s) const {
@@ -261,7 +264,7 @@ private:
   database_health& health_;
   database_reader reader_{*database_};
   std::unique_ptr<space_watch> space_; ///< May be null.
-  std::atomic<bool> halted_{false};    ///< Were writers, when last tried?
+  std::atomic<bool> halted_{false};    ///< The last attempt found writers stopped or slowed down.
   reclaimer reclaimer_;                ///< It compacts the database.
   sync_thread background_;             ///< It syncs this.
   worker_pool syncer_{"crema-sync"};   ///< The same, for whoever waits for it.

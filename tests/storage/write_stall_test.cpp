@@ -5,6 +5,7 @@
 #include "tests/storage/temporary_directory.hpp"
 
 #include <gtest/gtest.h>
+#include <rocksdb/env.h>
 
 #include <future>
 #include <string>
@@ -14,6 +15,37 @@ namespace crema::storage::testing::write_stall_test {
 namespace {
 
 constexpr size_t value_bytes = size_t{256} << 10; // Each write fills a memtable.
+
+/// Occupies the threads that compact.
+class paused_compactions {
+public:
+  paused_compactions() {
+    using signal = std::shared_future<void>;
+    auto* env = rocksdb::Env::Default();
+    for (int i = 0; i < env->GetBackgroundThreads(rocksdb::Env::LOW); ++i)
+      env->Schedule(
+          [](void* x) {
+            std::unique_ptr<signal> { static_cast<signal*>(x) } -> wait();
+          },
+          new signal{ended_});
+  }
+
+private:
+  std::promise<void> end_; // Its destructor ends the waits.
+  std::shared_future<void> ended_ = end_.get_future();
+};
+
+/// Waits for room and asks again, as a replica does. @returns nothing if there never is any.
+std::optional<status> find_room(store& in) {
+  auto answer = in.try_write(*in.make_batch());
+  for (int attempt = 0; !answer && attempt < 100; ++attempt) {
+    std::promise<void> room;
+    in.write_later(in.make_batch(), [&room](const status&) { room.set_value(); });
+    room.get_future().wait();
+    answer = in.try_write(*in.make_batch());
+  }
+  return answer;
+}
 
 TEST(WriteStall, AnnouncesItselfInsteadOfBlockingAndLosesNothing) {
   temporary_directory directory;
@@ -43,15 +75,29 @@ TEST(WriteStall, AnnouncesItselfInsteadOfBlockingAndLosesNothing) {
     EXPECT_EQ(value_of(objects.get(here, std::to_string(i))).size(), value_bytes) << i;
   // An empty batch asks for room, and leaves no trace.
   auto sequence = below->written();
-  written = below->try_write(*below->make_batch());
-  while (!written) {
-    std::promise<void> room;
-    below->write_later(below->make_batch(), [&room](const status&) { room.set_value(); });
-    room.get_future().wait();
-    written = below->try_write(*below->make_batch());
-  }
-  EXPECT_TRUE(written->ok());
+  written = find_room(*below);
+  EXPECT_TRUE(written && written->ok());
   EXPECT_EQ(below->written(), sequence);
+}
+
+TEST(WriteStall, HasRoomWhileWritersAreOnlySlowedDown) {
+  temporary_directory directory;
+  rocksdb_options options;
+  options.memtable_bytes = size_t{64} << 10;
+  auto slowed = open_rocksdb(directory / "db", options, true).opened;
+  ASSERT_NE(slowed, nullptr);
+  paused_compactions paused;
+  size_t refused = 0;
+  for (uint64_t file = 1; file <= 54; ++file) { // Writers are slowed down from 48 files on, and stopped at 64.
+    auto batch = slowed->make_batch();
+    batch->merge(here, "k", lww(file, std::string(value_bytes, 'v')));
+    auto written = slowed->try_write(*batch);
+    refused += file > 51 && !written ? 1 : 0;
+    ASSERT_TRUE((written ? *written : slowed->write(*batch)).ok());
+    written = find_room(*slowed);
+    ASSERT_TRUE(written && written->ok()) << "with " << file << " files";
+  }
+  EXPECT_GT(refused, 0U) << "RocksDB never slowed writers down";
 }
 
 } // namespace
