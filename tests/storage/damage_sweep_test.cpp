@@ -3,6 +3,7 @@
 #include "storage/meta_copy.hpp"
 #include "storage/record_file.hpp"
 #include "storage/table_check.hpp"
+#include "tests/storage/database_files.hpp"
 #include "tests/storage/layered_database.hpp"
 #include "tests/support/seed_count.hpp"
 
@@ -34,15 +35,6 @@ void patch(const fs::path& path, size_t at, const std::string& bytes) {
 
 void flip(const fs::path& path, size_t at, size_t bit = 6) {
   patch(path, at, {static_cast<char>(read(path).at(at) ^ (1 << bit))});
-}
-
-std::vector<fs::path> files_of(const std::string& database, const std::string& kind) {
-  std::vector<fs::path> found;
-  for (const auto& entry : fs::directory_iterator{database})
-    if (entry.path().filename().string().find(kind) != std::string::npos)
-      found.push_back(entry.path());
-  std::sort(found.begin(), found.end());
-  return found;
 }
 
 /// The offsets of the records of a log or MANIFEST.

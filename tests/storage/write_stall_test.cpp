@@ -1,14 +1,13 @@
 // RocksDB makes writers wait while flushes lag behind. The store lets others go on meanwhile.
 #include "storage/cached_store.hpp"
 #include "storage/rocksdb_store.hpp"
+#include "tests/storage/database_files.hpp"
 #include "tests/storage/store_contents.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 
-#include <algorithm>
-#include <filesystem>
 #include <future>
 #include <string>
 
@@ -23,13 +22,13 @@ class paused_compactions {
 public:
   paused_compactions() {
     using signal = std::shared_future<void>;
+    auto wait = [](void* x) {
+      std::unique_ptr<signal> ended{static_cast<signal*>(x)};
+      ended->wait();
+    };
     auto* env = rocksdb::Env::Default();
     for (int i = 0; i < env->GetBackgroundThreads(rocksdb::Env::LOW); ++i)
-      env->Schedule(
-          [](void* x) {
-            std::unique_ptr<signal> { static_cast<signal*>(x) } -> wait();
-          },
-          new signal{ended_});
+      env->Schedule(wait, new signal{ended_});
   }
 
 private:
@@ -89,10 +88,7 @@ TEST(WriteStall, HasRoomWhileWritersAreOnlySlowedDown) {
   auto slowed = open_rocksdb(directory / "db", options, true).opened;
   ASSERT_NE(slowed, nullptr);
   paused_compactions paused;
-  auto table_files = [&directory] {
-    return std::count_if(std::filesystem::directory_iterator{directory / "db"}, {},
-                         [](const auto& x) { return x.path().extension() == ".sst"; });
-  };
+  auto table_files = [&directory] { return files_of(directory / "db", ".sst").size(); };
   // Writers are slowed down from 48 files on, and stopped at 64. One flush can cover two writes.
   for (uint64_t write = 1; table_files() < 54; ++write) {
     ASSERT_LT(write, 200U) << "compactions went on";
