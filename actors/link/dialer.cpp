@@ -39,6 +39,7 @@ struct dialer_state {
   size_t failures = 0;    // Since the last link.
   std::string last_error; // Logged once, not at every attempt.
   std::string rejection;  // Why the peer, which is running, has refused the last attempt.
+  std::string reported;   // The error that the status shows. Empty until the peer refuses an attempt.
   std::function<void(const std::string&)> removed;
   std::shared_ptr<const std::atomic<uint64_t>> epoch; // Of this node.
   lanes_to_link lanes;
@@ -47,22 +48,23 @@ using dialer_self = caf::stateful_actor<dialer_state>*;
 
 void dial(dialer_self self);
 
-/// @param why empty: the peer does not refuse. @returns true if that is news.
-bool note_rejection(dialer_state& st, const std::string& why) {
+/// @param why empty: the peer does not refuse.
+void note_rejection(dialer_state& st, const std::string& why) {
   if (std::exchange(st.rejection, why) == why)
-    return false;
+    return;
   st.env->shared.write().condition.change([&st](condition_board::entries& board) {
     if (st.rejection.empty())
       board.rejecting.erase(st.peer);
     else
       board.rejecting[st.peer] = st.rejection;
   });
-  return true;
 }
 
 void retry(dialer_self self, const std::string& why, bool is_rejected = false) {
   auto& st = self->state;
-  if (note_rejection(st, is_rejected ? why : ""))
+  note_rejection(st, is_rejected ? why : "");
+  // The status shows how the link was lost, until a refusal replaces that. From then on it shows the latest error.
+  if ((is_rejected || !st.reported.empty()) && std::exchange(st.reported, why) != why)
     self->send(st.root, peer_unlinked{st.peer, why});
   // The first attempts often only find a peer that is starting as well.
   if (++st.failures >= quiet_failures && why != st.last_error) {
@@ -111,6 +113,7 @@ void on_welcome(dialer_self self, const caf::actor& remote, const welcome& w) {
   st.hello_timeout = hello_timeout_first;
   st.failures = 0;
   st.last_error.clear();
+  st.reported.clear();
   st.remote = remote.address();
   self->monitor(remote);
   st.env->log->info("linked to {} at {}:{}, messages of version {}", w.self.node, st.host, st.port, *version);

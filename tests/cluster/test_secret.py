@@ -84,6 +84,7 @@ class Secret(ClusterCase):
             wait_until(lambda cause=cause: f"it requires {cause}" in n1.ctl("status").stdout, SOON, "the status names the cause")
             self.assertIn("would split the cluster", n1.ctl("force-epoch", "remove", "n2", "--yes").stderr)
         n2.kill()
+        wait_until(lambda: "cannot connect" in n1.ctl("status").stdout, SOON, "the status no longer names the refusal")
         with DeadEnd((n2.host, n2.entry["peer_port"]), socketserver.BaseRequestHandler) as proxy:
             threading.Thread(target=proxy.serve_forever, args=(0.05,), daemon=True).start()
             wait_until(lambda: "closes without an answer" in n1.ctl("status").stdout, SOON, "n1 has reached the proxy")
