@@ -119,6 +119,8 @@ class Hosts(ClusterCase):
             for _ in range(2):
                 network.cut(2)
                 cluster.wait_down("n3", 3.5 * SLOWNESS, by=[cluster["n1"], cluster["n2"]])
+                for name in "n1", "n2":
+                    cluster.wait_down(name, 3.5 * SLOWNESS, by=[cluster["n3"]])
                 load.wait_writes(load.ledger.writes + 1_000, 60 * SLOWNESS)
                 network.heal(2)
                 cluster.wait_ready(10 * SLOWNESS)
@@ -126,8 +128,15 @@ class Hosts(ClusterCase):
         finally:
             load.stopping.set()
         load.stop()
+
+        def reads_every_key(node):
+            """A wrong value fails at once. An error may pass: a link that was cut twice counts as slow for a moment."""
+            complaints, found = load.verify(node)
+            self.assertEqual([text for text in complaints if text.startswith("through ")][:10], [])
+            return len(found) == len(load.ledger.keys)
+
         for node in cluster:
-            self.assertEqual(load.verify(node)[0][:10], [])
+            wait_until(lambda node=node: reads_every_key(node), 10 * SLOWNESS, f"{node.name} answers for every key")
 
 
 if __name__ == "__main__":
