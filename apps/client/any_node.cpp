@@ -92,7 +92,7 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
     auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end_ - clock::now());
     auto part = std::max(left / static_cast<int>(nodes_.size() - asked_), std::min(part_min, timeout_));
     auto client = std::make_unique<resp_client>(part);
-    if (client->connect(nodes_[asked_++])) {
+    if (const auto& where = nodes_[asked_++]; client->connect(where)) {
       found_ = true;
       auto reply = client->call(first);
       auto is_disabled = reply && reply->text.rfind("ERR unknown command 'CONFIG'", 0) == 0; // By rename-command.
@@ -100,7 +100,8 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
         client->set_timeout(timeout_);
         return client;
       }
-      give_up(reply ? reply->text : client->error());
+      auto subject = first.front() == "KV.READY" ? to_string(where) + " is not ready: " : "";
+      give_up(reply ? subject + without_code(reply->text) : client->error());
     } else {
       give_up(client->error());
     }

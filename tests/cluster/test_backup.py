@@ -184,6 +184,13 @@ class Interrupted(BackupCase):
 class Refused(BackupCase):
     TIMEOUT = 180
 
+    def test_a_node_that_is_not_ready_is_named(self):
+        cluster = self.cluster(start=False)
+        node = cluster["n1"].start()
+        wait_until(lambda: node.ask("KV.READY"), 10 * SLOWNESS, "the node answers")
+        _, told = self.crema(cluster, "backup", cluster.directory / "backups", code=1)
+        self.assertIn(f"{node.host}:{node.port} is not ready: ", told)
+
     def test_damaged_and_missing_files_are_named_before_anything_is_written(self):
         cluster = self.cluster()
         self.fill(cluster["n1"], 1000)
