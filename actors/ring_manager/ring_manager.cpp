@@ -325,6 +325,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         offer_formats(s);
         if (report_version)
           report_version(oldest_linked_version(s));
+        retry_commits(self);
         propose_requested_roles(self);
         settle(self);
         admit_candidates(self); // First, so that nodes that join together are copied to together.

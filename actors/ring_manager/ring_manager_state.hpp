@@ -61,6 +61,12 @@ struct ring_manager_state : protocol::agreement_outbox {
     monotonic_time surveyed{};
   };
 
+  /// A commit that has lost an epoch to another proposal, such as a move of primaries.
+  struct deferred_commit {
+    topology_query query; ///< It names its plan, because another operator may make a newer one meanwhile.
+    monotonic_time until{};
+  };
+
   // Effects of the agreement.
   void send(node_id to, protocol::agreement_message m) override;
   bool persist(const protocol::agreement_record& record) override;
@@ -101,6 +107,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   // The changes that lead to the next ring.
   protocol::pending_plans plans;
   pending_orders orders;
+  std::vector<deferred_commit> deferred_commits;
   user_order_queue user_orders;
   join_candidates candidates;
   role_proposals roles;
@@ -115,12 +122,12 @@ using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
 /// Starts an attempt to agree on `next`. The order receives the outcome.
 void propose(ring_manager_self self, protocol::ring next, pending_orders::order order);
 
-// ring_orders.cpp: requests of operators and of joining nodes.
+// ring_orders.cpp: requests of operators.
 
 /// Answers an operator's order, or proposes the ring that it asks for.
 void on_order(ring_manager_self self, topology_query& x);
-/// Refuses a joining node, records it as a candidate, or sends it the ring if it is a member.
-caf::result<join_answer> on_join(ring_manager_self self, const join_request& x);
+/// Tries the deferred commits again. Called at every tick.
+void retry_commits(ring_manager_self self);
 /// The reply to the operator whose proposal had this outcome.
 nlohmann::json outcome_json(const ring_manager_state& st, const protocol::agreement_outcome& x);
 /// The data directories of all members that this node has met.
@@ -134,6 +141,11 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
 /// An error that names the members whose data directory is unknown; empty if `next` can be proposed.
 /// @param alone this node cannot vote without those members, so only a forced epoch can remove them.
 std::string not_proposable(const protocol::ring& next, bool alone);
+
+// ring_joins.cpp: requests of joining nodes.
+
+/// Refuses a joining node, records it as a candidate, or sends it the ring if it is a member.
+caf::result<join_answer> on_join(ring_manager_self self, const join_request& x);
 
 // ring_roles.cpp: the primaries and backups of strong partitions.
 

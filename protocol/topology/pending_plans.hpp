@@ -28,6 +28,7 @@ public:
   struct proposal {
     ring* after; ///< Stays valid until the next change of the plans.
     std::vector<topology_change> changes;
+    std::string id;
   };
   /// @param id may be empty.
   or_refused<proposal> find(std::string_view id, monotonic now);

@@ -320,6 +320,52 @@ TEST_F(Topology, RefusesWhatCannotBe) {
   EXPECT_NE(done["error"].get<std::string>().find("no majority"), std::string::npos) << done;
 }
 
+/// A commit at n1, whose proposal meets another one for the same epoch.
+class CompetingCommit : public Topology {
+protected:
+  /// The first change records the data directories of the members, which voids every plan.
+  CompetingCommit() { EXPECT_FALSE(c.order(0, new_user("first")).contains("error")); }
+
+  static topology_order new_user(const std::string& name) { return {kind::users, {}, {}, {{name, "", "on nopass"}}}; }
+  void begin(size_t at, topology_order order) {
+    c.nodes[at].backend->topology(std::move(order), [](const std::string&) {});
+  }
+};
+
+TEST_F(CompetingCommit, OutlastsEpochsThatKeepItsPlanValid) {
+  uint32_t weight = 1;
+  for (size_t rival : {0, 1, 3}) {
+    ASSERT_FALSE(plan(0, {protocol::set_weight{"n4", ++weight}}).contains("error"));
+    begin(rival, new_user("user" + std::to_string(rival)));
+    auto done = c.order(0, kind::commit);
+    ASSERT_FALSE(done.contains("error")) << rival << done;
+    wait_until_settled();
+    EXPECT_EQ(show()["members"][3]["weight"], weight);
+  }
+}
+
+TEST_F(CompetingCommit, NeverTakesAPlanThatWasMadeWhileItWaited) {
+  ASSERT_FALSE(plan(0, {protocol::set_weight{"n4", 2}}).contains("error"));
+  begin(0, new_user("app"));
+  begin(0, {kind::commit, {}, {}});
+  begin(0, {kind::plan, {}, {}}); // A script has found nothing to change.
+  c.run_for(std::chrono::seconds{1});
+  wait_until_settled();
+  EXPECT_EQ(show()["members"][3]["weight"], 2);
+}
+
+TEST_F(CompetingCommit, IsRefusedIfTheOtherOneChangesMembers) {
+  auto rival = plan(0, {protocol::set_weight{"n4", 3}});
+  auto own = plan(0, {protocol::set_weight{"n4", 2}});
+  topology_order commit{kind::commit, {}, {}};
+  commit.plan = rival["id"];
+  begin(0, commit);
+  commit.plan = own["id"];
+  EXPECT_TRUE(c.order(0, commit).contains("error"));
+  wait_until_settled();
+  EXPECT_EQ(show()["members"][3]["weight"], 3);
+}
+
 TEST_F(Topology, WarnsOfADeadNodeThatIsToGetSomething) {
   c.kill(3);
   c.run_for(std::chrono::seconds{3});
