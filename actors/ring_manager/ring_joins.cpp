@@ -1,4 +1,4 @@
-// What the ring manager answers to nodes that want to join, and to members that ask for the ring.
+// Join requests: from new nodes, and from members that need the current ring.
 #include "actors/errors.hpp"
 #include "actors/link/handshake.hpp"
 #include "actors/ring_manager/ring_manager_state.hpp"

@@ -1,4 +1,4 @@
-// What the ring manager does for operators: plans, commits, and forced epochs.
+// Operator requests to the ring manager: plans, commits and forced epochs.
 #include "actors/errors.hpp"
 #include "actors/ring_manager/ring_manager_state.hpp"
 #include "base/error_words.hpp"
@@ -250,7 +250,7 @@ void commit_plan(ring_manager_self self, topology_query query, monotonic_time un
     return query.answer(json_text(error_json(no->why)));
   const auto& planned = std::get<protocol::pending_plans::proposal>(found);
   auto& after = *planned.after;
-  protocol::learn_directories(after.members, given(st).directories); // Of who was met after the plan.
+  protocol::learn_directories(after.members, given(st).directories); // Members may have connected since the plan.
   if (auto why = not_proposable(after, !st.agreed->may_vote()); !why.empty()) {
     if (!st.agreed->may_vote())
       st.orders.on_no_majority(st.now());
