@@ -170,9 +170,8 @@ struct ring_manager_options {
   std::vector<caf::actor> replicas, coordinators;
   size_sampler sample_sizes; ///< May be empty.
   caf::actor gossiper;
-  std::vector<caf::actor> listeners;            ///< Receive ring_published. Includes the gossiper.
-  bool will_admit = false;                      ///< As in node_options.
-  std::function<void(uint16_t)> oldest_version; ///< As in node_options.
+  std::vector<caf::actor> listeners; ///< Receive ring_published. Includes the gossiper.
+  bool will_admit = false;           ///< As in node_options.
 };
 caf::actor spawn_ring_manager(caf::actor_system& system, ring_manager_options options);
 
@@ -228,7 +227,8 @@ struct node_options {
   size_sampler sample_sizes; ///< May be empty.
   /// Receives the members that are up, including this node, after each change. May be empty.
   std::function<void(std::set<std::string> names)> up;
-  /// Receives the oldest message version that this node speaks with a linked peer, ten times a second. May be empty.
+  /// Receives the oldest message version that this node speaks with a linked peer, at the start and whenever a link
+  /// changes. May be empty.
   std::function<void(uint16_t)> oldest_version;
   std::shared_ptr<storage::store> store;
   replica_id id = 0;

@@ -1,6 +1,7 @@
 #include "actors/node/node_state.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 
+#include <algorithm>
 #include <random>
 
 namespace crema {
@@ -71,7 +72,6 @@ void spawn_children(node_self self) {
   ring.sample_sizes = o.sample_sizes;
   ring.gossiper = st.gossiper;
   ring.will_admit = o.will_admit;
-  ring.oldest_version = o.oldest_version;
   ring.listeners = st.listeners();
   ring.listeners.push_back(caf::actor_cast<caf::actor>(self));
   st.ring_manager = watched(spawn_ring_manager(system, std::move(ring)));
@@ -139,6 +139,16 @@ void tell(node_self self, const std::vector<caf::actor>& listeners, const Messag
     self->send(a, message);
 }
 
+/// The gateway refuses commands that an older peer cannot handle. It has to learn of such a peer before any other actor
+/// can use the link, and before this node becomes ready.
+void tell_oldest_version(const node_state& st) {
+  auto oldest = st.env->speaks.newest;
+  for (const auto& [node, link] : st.links)
+    oldest = std::min(oldest, link.version);
+  if (st.options.oldest_version)
+    st.options.oldest_version(oldest);
+}
+
 void unlink_peer(node_self self, const peer_unlinked& x) {
   auto& p = peer_of(self, x.node);
   self->state.begins = false;
@@ -146,6 +156,7 @@ void unlink_peer(node_self self, const peer_unlinked& x) {
   p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since, p.via};
   tell(self, self->state.link_listeners(), x);
   self->state.links.erase(x.node);
+  tell_oldest_version(self->state);
   update_condition(self);
 }
 
@@ -188,6 +199,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
   st.started = now(self);
   st.begins = st.options.clocks && st.options.clocks->empty();
   keep_ring(self, st.env->first_ring);
+  tell_oldest_version(st);
   drop_unexpected(self, st.env);
   self->set_down_handler([self](caf::down_msg& down) { on_child_down(self, down); });
   spawn_children(self);
@@ -209,8 +221,9 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
         p.why = "no heartbeat yet";
         p.version = x.version;
         p.release.clear(); // Another program may run there.
-        tell(self, self->state.link_listeners(), x);
         self->state.links[x.node] = x;
+        tell_oldest_version(self->state);
+        tell(self, self->state.link_listeners(), x);
         self->state.look_next = node_state::look_first;
         tell_addresses(self, x, self->state.env->shared->addresses.all());
       },

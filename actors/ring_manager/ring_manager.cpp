@@ -315,7 +315,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
   settle(self);
   self->delayed_send(self, ring_manager_state::tick_interval, tick{});
   return behavior_of<ring_manager_messages>(
-      [self, report_version = options.oldest_version](tick) {
+      [self](tick) {
         auto& s = self->state;
         if (std::exchange(s.discovery.times_wanted, 0) > 1)
           ask_for_ring(s);
@@ -323,8 +323,6 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         s.agreed->on_tick(s.now(), s);
         s.sizes->advance();
         offer_formats(s);
-        if (report_version)
-          report_version(oldest_linked_version(s));
         retry_commits(self);
         propose_requested_roles(self);
         settle(self);

@@ -177,8 +177,6 @@ void note_version(ring_manager_state& st, node_id node, uint16_t version);
 std::string too_old_for_settings(const ring_manager_state& st, uint16_t version, std::string_view needed_by);
 /// Tells the shards which new formats are possible, and proposes one if a shard wants it. Called at every tick.
 void offer_formats(ring_manager_state& st);
-/// The oldest message version that this node speaks with a linked peer.
-uint16_t oldest_linked_version(const ring_manager_state& st);
 
 // ring_copysets.cpp: few peers for each member.
 

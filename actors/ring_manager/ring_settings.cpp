@@ -82,13 +82,6 @@ std::string too_old_for_settings(const ring_manager_state& st, uint16_t version,
                      names, needed_by);
 }
 
-uint16_t oldest_linked_version(const ring_manager_state& st) {
-  auto oldest = st.env->speaks.newest;
-  for (const auto& [node, peer] : st.peers)
-    oldest = std::min(oldest, peer.version);
-  return oldest;
-}
-
 void offer_formats(ring_manager_state& st) {
   const auto& buckets = st.ring().buckets;
   if (std::any_of(buckets.begin(), buckets.end(), [](const protocol::bucket& b) { return b.is_convergent(); }))

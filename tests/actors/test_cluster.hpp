@@ -55,7 +55,8 @@ public:
     std::shared_ptr<storage::memory_disk> disk = storage::make_memory_disk();
     std::string fatal; // Why it died, if it did.
     bool alive = false;
-    bool ready = false; // It has said so, in any of its lives.
+    bool ready = false;          // It has said so, in any of its lives.
+    uint16_t oldest_version = 0; // As its gateway would know it.
     std::unique_ptr<actor_backend> backend;
     std::chrono::seconds ahead{0}; // Of its wall clock.
   };
@@ -127,6 +128,7 @@ public:
         std::make_shared<const std::vector<std::pair<vnode_id, protocol::dot_clock>>>(store->load_clocks().clocks);
     o.fatal = [&n](const std::string& why) { n.fatal = why; };
     o.ready = [&n] { n.ready = true; };
+    o.oldest_version = [&n](uint16_t version) { n.oldest_version = version; };
     o.spawned = [&n](const node_children& all) {
       n.coordinators = all.coordinators;
       n.ring_manager = all.ring_manager;

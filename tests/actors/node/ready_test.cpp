@@ -27,5 +27,23 @@ TEST(Ready, IsANodeThatFindsNobody) {
   EXPECT_TRUE(c.nodes[0].ready);
 }
 
+// No time passes in this test, because a client can send a command at any moment after a link has changed.
+TEST(Ready, TheGatewayKnowsOfAnOlderMemberAsSoonAsItIsLinked) {
+  test_cluster c{3};
+  const auto& node = c.nodes[0];
+  const uint16_t older = message_version_newest - 1;
+  c.kill(0);
+  c.start(0);
+  caf::anon_send(node.root, peer_linked{node_id{1}, c.nodes[1].handles.handles, older});
+  c.link(0, 2);
+  c.sched().run();
+  EXPECT_EQ(node.oldest_version, older);
+
+  c.run_for(milliseconds{500});
+  c.unlink(0, 1);
+  c.sched().run();
+  EXPECT_EQ(node.oldest_version, message_version_newest);
+}
+
 } // namespace
 } // namespace crema::test::ready_test
