@@ -21,9 +21,10 @@ std::string obstacle_in_older_status(const nlohmann::json& status) {
       return name + " is unfit: " + text_in(m, "unfit");
     if (text_in(m, "drained") == "true")
       return name + " is drained";
-    if (number_in(m, "epoch") != number_in(status, "epoch"))
-      return name + " and " + text_in(status, "node") + " do not have the same ring yet";
   }
+  for (const auto& m : list_in(status, "members")) // A fault makes new epochs, so it is reported before them.
+    if (number_in(m, "epoch") != number_in(status, "epoch"))
+      return text_in(m, "name") + " and " + text_in(status, "node") + " do not have the same ring yet";
   for (const auto& b : list_in(status, "strong"))
     if (!text_in(b, "not_in_sync").empty() || !text_in(b, "without_quorum").empty())
       return "bucket " + text_in(b, "bucket") + " has replicas that are not in sync";

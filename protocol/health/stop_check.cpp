@@ -33,14 +33,14 @@ std::string own_obstacle_to_stop(const ring& ring, const node_facts& facts, cons
   return backlog.has_caught_up && facts.able(ring).count(me->id) > 0 ? "" : me->name + " is catching up";
 }
 
+/// The epochs are compared last: a fault or a change makes new ones, and is the reason that the operator needs to see.
 std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
                                     const std::map<node_id, uint64_t>& epochs) {
   auto able = facts.able(ring);
   for (const auto& m : ring.members) {
     if (m.id == facts.self || m.is_vacated())
       continue;
-    auto epoch = epochs.find(m.id);
-    if (epoch == epochs.end())
+    if (epochs.count(m.id) == 0)
       return m.name + (facts.up.count(m.id) > 0 ? " is reached only through another node" : " is down");
     if (auto fault = facts.fault_of(m.id); !fault.empty())
       return m.name + " is unfit: " + fault;
@@ -48,13 +48,14 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
       return m.name + " is drained";
     if (able.count(m.id) == 0)
       return m.name + " has a new data directory, which is not admitted yet";
-    if (epoch->second != ring.epoch)
-      return m.name + " and this node do not have the same ring yet";
   }
   if (facts.has_slow_links)
     return "the links are too slow for peers.failover_ms";
   if (ring.job || ring.joint() || !ring.former.empty())
     return "a change of the cluster is under way (`crema ctl jobs`)";
+  for (const auto& m : ring.members)
+    if (m.id != facts.self && !m.is_vacated() && epochs.at(m.id) != ring.epoch)
+      return m.name + " and this node do not have the same ring yet";
   return {};
 }
 

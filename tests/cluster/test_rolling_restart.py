@@ -3,8 +3,11 @@
 import json
 import os
 import shutil
+import socketserver
+import subprocess
+import threading
 
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, wait_until
 from test_http import ask
 
 SOON = int(60 * SLOWNESS)
@@ -15,6 +18,16 @@ MODES = ["strong", "eventual", "causal"]
 def obstacle(node, path):
     answer = ask(node, "GET", path)
     return None if answer.status == 200 else answer.body.decode()
+
+
+class OlderNode(socketserver.StreamRequestHandler):
+    """Answers KV.STATUS with `server.status`, and every other command with OK."""
+
+    def handle(self):
+        while header := self.rfile.readline():
+            words = [self.rfile.readline() for _ in range(2 * int(header[1:]))][1::2]
+            reply = json.dumps(self.server.status).encode() if words[0] == b"KV.STATUS\r\n" else b"OK"
+            self.wfile.write(b"$%d\r\n%b\r\n" % (len(reply), reply))
 
 
 class RollingRestart(ClusterCase):
@@ -65,6 +78,18 @@ class RollingRestart(ClusterCase):
 
     def test_the_check_waits_for_the_refill_of_a_causal_bucket(self):
         self.check_return("causal", loses_disk=True)
+
+    def test_a_spreading_epoch_does_not_hide_a_down_member_of_an_older_release(self):
+        for state, why in ("up", "n2 and n1 do not have the same ring yet"), ("down", "n3 is down"):
+            members = [{"name": "n1", "state": "up", "epoch": 5}, {"name": "n2", "state": "up", "epoch": 4},
+                       {"name": "n3", "state": state, "epoch": 5}]
+            with socketserver.ThreadingTCPServer(("127.0.0.1", 0), OlderNode) as node:
+                node.status = {"node": "n1", "epoch": 5, "members": members}
+                threading.Thread(target=node.serve_forever, args=(0.02,), daemon=True).start()
+                done = subprocess.run([BINARY, "ctl", "ok-to-stop", "--json", "--address", f"127.0.0.1:{node.server_address[1]}"],
+                                      capture_output=True, text=True, timeout=SOON, check=False)
+                node.shutdown()
+            self.assertEqual((done.returncode, json.loads(done.stdout)["why"]), (1, why))
 
     def test_steady_writes_do_not_hold_the_check_back(self):
         n1, _, n3 = self.start(3, *MODES)

@@ -106,14 +106,29 @@ TEST_F(StopCheck, TheStateOfOthersDoesNotFailThisNodesPart) {
   EXPECT_EQ(now(), reasons("", "the members have not compared their writes yet"));
   cluster.roles[strong_vnode].in_sync = {a, b};
   EXPECT_EQ(now(), reasons("", "c is not in sync in bucket app"));
-  cluster.job.emplace();
-  EXPECT_EQ(now(), reasons("", "a change of the cluster is under way (`crema ctl jobs`)"));
   epochs[c] = 3;
   EXPECT_EQ(now(), reasons("", "c and this node do not have the same ring yet"));
+  cluster.job.emplace();
+  EXPECT_EQ(now(), reasons("", "a change of the cluster is under way (`crema ctl jobs`)"));
   facts.drained = {c};
   EXPECT_EQ(now(), reasons("", "c is drained"));
   facts.unfit_peers[c] = "the disk hangs";
   EXPECT_EQ(now(), reasons("", "c is unfit: the disk hangs"));
+}
+
+// The loss of a member makes new epochs, and each takes a moment to reach the others.
+TEST_F(StopCheck, AnEpochThatIsStillSpreadingDoesNotHideTheFaultOfAnotherMember) {
+  report(1, 1, 1);
+  EXPECT_EQ(now(), reasons{});
+  epochs[b] = 1;
+  EXPECT_EQ(now(), reasons("", "b and this node do not have the same ring yet"));
+  facts.drained = {c};
+  EXPECT_EQ(now(), reasons("", "c is drained"));
+  facts.unfit_peers[c] = "the disk hangs";
+  EXPECT_EQ(now(), reasons("", "c is unfit: the disk hangs"));
+  epochs.erase(c);
+  facts.up.erase(c);
+  EXPECT_EQ(now(), reasons("", "c is down"));
 }
 
 TEST_F(StopCheck, NobodyWaitsForAVacatedMember) {
