@@ -8,6 +8,7 @@ import unittest
 
 import resp
 from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from test_convergent import wait_for_periods
 
 PATIENCE_MS = 60_000
 KEYS, AT_ONCE = 60, 12
@@ -24,6 +25,8 @@ class ColdReads(ClusterCase):
         """One node that has run the commands, and has been restarted on a disk whose reads can be held."""
         cluster = self.cluster(1, buckets=[{"name": "app", "db": 0, "n": 1, **bucket}], partitions=8,
                                timeouts={"read_ms": PATIENCE_MS, "write_ms": PATIENCE_MS}, limits={"backlog_ms": 0})
+        if bucket.get("conflict") == "crdt":
+            wait_for_periods(cluster)  # A key that is written earlier is stored whole, and has no rows that could be cold.
         self.is_strong = bucket.get("mode") == "strong"
         self.node, self.hold, self.held = cluster["n1"], cluster.directory / "hold", cluster.directory / "held"
         with self.node.client(30 * SLOWNESS) as client:
