@@ -64,7 +64,7 @@ size_t copy_feed::on_entry(const log_entry& entry, page_round& pages) {
         found != shards_of_trees_.end())
       weight += backlogs_[found->second].add_written(x.key, x.object.size());
   if (!pages.has_garbage())
-    shards_of_trees_.clear();
+    on_no_garbage();
   known_trees_ = replica_.tree_ids;
   return weight;
 }

@@ -22,6 +22,8 @@ public:
 
   /// @pre the entry is not in the store yet. @returns the weight that it has added to the backlogs.
   size_t on_entry(const log_entry& entry, page_round& pages);
+  /// The source has no garbage. It can learn this without an entry, from a sweep that finds none.
+  void on_no_garbage() { shards_of_trees_.clear(); }
 
   bool has_scanned_all() const { return has_scanned_all_; }
   /// False at the end, and while the backlogs hold enough scanned keys.

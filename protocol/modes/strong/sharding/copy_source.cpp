@@ -186,6 +186,8 @@ void copy_source::lift_fence(lease_instant now) {
 }
 
 void copy_source::advance(const facts& primary, lease_instant now) {
+  if (!primary.has_garbage)
+    feed_.on_no_garbage();
   pace(now);
   if (phase_ == phase::switching && !planted(bug::timer_lifts_fence))
     return;

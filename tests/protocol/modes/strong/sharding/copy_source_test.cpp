@@ -44,6 +44,11 @@ public:
   void advance(double arrival = 1) {
     source.now += 10ms;
     source.tick();
+    exchange(arrival);
+  }
+
+  /// The source sends its batches and gets the answers.
+  void exchange(double arrival = 1) {
     source.x.follow_sharding(source.now);
     if (copy().has_work(source.now))
       copy().step(source.x.leading()->open().pages().has_garbage(), source.now, [this](auto shard, auto& batch) {
@@ -198,6 +203,25 @@ TEST(CopySource, EndsAlthoughALargeCollectionIsRenamedWithoutPause) {
   EXPECT_GT(renames, 2);
   EXPECT_LT(held, 10) << "other requests wait only for the fence";
   x.expect_same_content();
+}
+
+/// A new primary assumes that there is garbage until its first sweep, which writes no entry if it finds none.
+TEST(CopySource, EndsInAnIdleDbWhoseScanBeganBeforeTheFirstSweep) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE("seed=" + std::to_string(seed));
+    small_limits limits{seed};
+    sharding x;
+    for (int i = 0; i < 40; ++i)
+      x.source.run({"rpush", "k" + std::to_string(i), std::string(5000, 'a'), std::string(5000, 'b')});
+    x.source.lead();
+    x.publish();
+    ASSERT_TRUE(x.source.x.leading()->open().pages().has_garbage());
+    for (int i = 0; i < 100; ++i, x.source.now += 1ms)
+      x.exchange();
+    x.finish();
+    ASSERT_TRUE(x.wants(step_kind::switch_over));
+    x.expect_same_content();
+  }
 }
 
 TEST(CopySource, HoldsNobodyForAPartitionThatDoesNotAnswer) {
