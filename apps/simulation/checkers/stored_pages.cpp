@@ -59,6 +59,11 @@ std::optional<protocol::strong::partition_counts> logged_counts(const storage::s
   return counts;
 }
 
+std::string in_words(const protocol::strong::partition_counts& x) {
+  return fmt::format("{} keys ({} expiring, mean deadline {}) in {} bytes", x.keys, x.expiring, x.mean_deadline_ms(),
+                     x.bytes);
+}
+
 std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnode_id vnode) {
   const auto& ring = w.newest_ring();
   const auto& name = w.cluster().nodes[node].name;
@@ -87,9 +92,9 @@ std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnod
       return broken("nothing left over", key + " has expired fields");
   if (records != keys_and_pages_in(*w.store(w.index_of(roles->second.primary)), vnode))
     return broken("convergence", "the keys or pages differ from those of the primary");
-  if (!(logged_counts(*w.store(node), vnode) == audit.counts))
-    return broken("counts are exact",
-                  fmt::format("the log does not say {} keys and {} bytes", audit.counts.keys, audit.counts.bytes));
+  if (auto logged = logged_counts(*w.store(node), vnode); !(logged == audit.counts))
+    return broken("counts are exact", fmt::format("the replica holds {}, and its log says {}", in_words(audit.counts),
+                                                  logged ? in_words(*logged) : "nothing"));
   return std::nullopt;
 }
 

@@ -79,12 +79,12 @@ void log_retention::on_time(bool serves, lease_instant now, const log_leader::se
   };
   auto unasked = std::min(committed, replies_.needed_after().value_or(committed));
   auto bytes_before = copy.bytes();
-  if (auto upto = std::min(unasked, leader_.needed_after(now)); counted_ < upto && is_worth_it(copy.trimmed(), upto)) {
+  if (auto upto = std::min(unasked, leader_.needed_after(now)); counted_ < upto && is_worth_it(copy.trimmed(), upto))
     copy.trim(upto);
-    if (copy.entries() == 0 && open_.counts().is_known()) {
-      counted_ = open_.empty() ? open_.at() : counted_;
-      open_.log_counts();
-    }
+  // The term that has trimmed the last entry may have ended before it could write the counts again.
+  if (copy.entries() == 0 && copy.last() != position{} && open_.counts().is_known()) {
+    counted_ = open_.empty() ? open_.at() : counted_;
+    open_.log_counts();
   }
   if (is_worth_it(copy.bare(), unasked))
     replica_.unasked_upto = unasked;

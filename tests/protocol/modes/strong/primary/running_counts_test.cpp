@@ -70,6 +70,19 @@ TEST(RunningCounts, OutliveATrimOfTheWholeLog) {
   EXPECT_EQ(restarted.counts(), p.audit().counts);
 }
 
+TEST(RunningCounts, OutliveATermThatEndsWithATrimOfTheWholeLog) {
+  lone_primary p;
+  p.x.settings().limits.trim_entries_min = 1;
+  p.run({"SET", "a", "1"});
+  for (int i = 0; i < 5 && p.x.copy().entries() > 0; ++i, p.now += std::chrono::minutes{1})
+    p.x.on_time(p.now, {});
+  ASSERT_EQ(p.x.copy().entries(), 0U);
+  p.lead();
+  p.tick();
+  log_copy restarted{p.store, p.store.saved(), false, p.store.logged()};
+  EXPECT_EQ(restarted.counts(), p.audit().counts);
+}
+
 TEST(ExpirySweep, RemovesMoreThanWritersAddBetweenTwoSteps) {
   lone_primary p;
   p.does_chores = false;
