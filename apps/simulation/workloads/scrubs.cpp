@@ -15,6 +15,7 @@ struct scrub_tally {
   bool running = false;
   std::set<size_t> finished;
   uint64_t differences = 0, busy = 0, partial = 0;
+  std::map<size_t, uint64_t> keys; // By member, also of scrubs that run.
 };
 
 /// Adds each member's scrub once it has finished, because a scrub that the node begins by itself replaces the figures.
@@ -24,6 +25,7 @@ void tally_scrubs(world& w, scrub_tally& sum) {
     auto json = nlohmann::json::parse(w.repair(n, {}), nullptr, false);
     auto is_running = json.value("state", "running") == "running";
     sum.running |= is_running;
+    sum.keys[n] = json.value("keys", uint64_t{0});
     if (is_running || !sum.finished.insert(n).second)
       continue;
     sum.differences += json.value("differences", uint64_t{0});
@@ -48,16 +50,20 @@ void scrubs::cancel() {
     world_.repair(n, {repair_order::kind::cancel, {}, {}});
 }
 
+/// With a drawn limit of one record per step, a scrub takes a round trip between sites for each key and page.
 bool scrubs::repair(size_t damaged) {
+  constexpr std::chrono::seconds standstill_max{120}, time_max{1200};
   begin_everywhere();
-  auto until = world_.now() + std::chrono::seconds{120};
+  auto began = world_.now(), advanced = began;
   auto epoch = world_.newest_ring().epoch;
   scrub_tally tally;
   do {
     if (!world_.run_until(world_.now() + std::chrono::milliseconds{50}))
       return false;
+    auto keys = tally.keys;
     tally_scrubs(world_, tally);
-  } while (tally.running && world_.now() < until);
+    advanced = tally.keys != keys ? world_.now() : advanced;
+  } while (tally.running && world_.now() < std::min<sim_time>(advanced + standstill_max, began + time_max));
   if (!world_.run_until(world_.now() + std::chrono::seconds{2})) // The last repairs arrive.
     return false;
   auto primaries_stayed = world_.newest_ring().epoch == epoch; // A node skips a partition that it has handed over.
