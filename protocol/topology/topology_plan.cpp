@@ -10,6 +10,7 @@
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_moves.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -241,19 +242,39 @@ std::string why_zones_lack_copies(const topology_draft& draft, const ring_table&
   return {};
 }
 
+bool is_back(const ring& now, node_id vacated, const topology_state& state) {
+  auto told = state.progress.find(vacated);
+  return state.directories.count(vacated) > 0 && told != state.progress.end() &&
+         told->second.epoch >= now.last_vacating;
+}
+
 /// A leaving member votes and is waited for, so an absent one would stall the change and could cost the majority.
 std::string why_vacated_cannot_leave(const ring& now, const topology_draft& draft, const topology_state& state) {
-  for (const auto& m : draft.members) {
-    auto told = state.progress.find(m.id);
-    auto is_back =
-        state.directories.count(m.id) > 0 && told != state.progress.end() && told->second.epoch >= now.last_vacating;
-    if (m.state == member_state::leaving && now.is_vacated(m.id) && !is_back)
+  for (const auto& m : draft.members)
+    if (m.state == member_state::leaving && now.is_vacated(m.id) && !is_back(now, m.id, state))
       return m.name +
              " is vacated and absent, so it cannot hand over its writes (allowed: after its return; if it is gone for "
              "good, the plan `remove " +
              m.name + "` or `replace " + m.name + " NEW_NODE gone`)";
-  }
   return {};
+}
+
+/// A vacated member gets no share by itself while another member is dead. So a removal that would leave too few members
+/// gives a share to vacated members that are back.
+std::vector<topology_change> with_needed_returns(const ring& now, std::vector<topology_change> changes,
+                                                 const topology_state& state) {
+  auto is_allowed = [&now](const auto& x) { return std::holds_alternative<topology_draft>(draft_topology(now, x)); };
+  auto is_removal = [](const topology_change& x) { return std::holds_alternative<remove_node>(x); };
+  if (std::none_of(changes.begin(), changes.end(), is_removal) || is_allowed(changes))
+    return changes;
+  auto more = changes;
+  for (const auto& m : now.members)
+    if (m.is_vacated() && !is_being_vacated(now, m.id) && is_back(now, m.id, state)) {
+      more.emplace_back(return_node{m.name});
+      if (is_allowed(more))
+        return more;
+    }
+  return changes;
 }
 
 /// Rule R5. Who is gone by now reads nothing from anybody, and nobody from it.
@@ -271,7 +292,7 @@ std::string why_not_to_follow(const ring& now, const topology_draft& draft, cons
 
 or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topology_change>& asked,
                                         const planning& given) {
-  const auto changes = with_bucket_names(now, asked);
+  const auto changes = with_needed_returns(now, with_bucket_names(now, asked), given.state);
   if (const auto* shard = changes.size() == 1 ? std::get_if<shard_bucket>(&changes.front()) : nullptr)
     return plan_sharding(now, *shard, given);
   if (auto plan = give_up_leaving(now, changes))

@@ -233,6 +233,34 @@ TEST(Vacating, LetsAReturnedMemberStandInForTheNextAbsentOne) {
   EXPECT_EQ(c.places_of(3), c.now.partitions());
 }
 
+/// The member gets no share by itself while another one is down.
+TEST(Vacating, LetsAReturnedMemberStandInForOneThatIsRemoved) {
+  for (auto c : {cluster{4}, cluster{6, 2, {4, 3, 3, {2}}}}) {
+    c.vacate(3);
+    c.adopt(allowed(plan_topology(c.now, {set_weight{"n0", 2}}, {})).after);
+    c.down = {1};
+    EXPECT_FALSE(c.pass(20));
+    EXPECT_NE(why_refused(plan_topology(c.now, {remove_node{"n1"}}, c.facts.plan)), "");
+    c.facts.plan.state.directories[node_id{3}] = c.now.members[3].directory;
+    auto plan = allowed(plan_topology(c.now, {remove_node{"n1"}}, c.facts.plan));
+    ASSERT_TRUE(plan.after.job);
+    EXPECT_EQ(plan.after.job->changes.back(), "return n3");
+    c.adopt(plan.after);
+    c.finish();
+    EXPECT_EQ(c.now.find("n1"), nullptr);
+    EXPECT_EQ(c.places_of(3), c.now.partitions());
+  }
+}
+
+TEST(Vacating, ReturnsNoMemberForARemovalThatDoesNotNeedIt) {
+  cluster c{5};
+  c.vacate(4);
+  c.down = {1};
+  c.pass(1);
+  c.facts.plan.state.directories[node_id{4}] = c.now.members[4].directory;
+  EXPECT_TRUE(allowed(plan_topology(c.now, {remove_node{"n1"}}, c.facts.plan)).after.find("n4")->is_vacated());
+}
+
 TEST(Vacating, LeavesNothingForARemovalToCopy) {
   cluster c{7};
   c.vacate(6);
