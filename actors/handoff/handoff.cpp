@@ -134,7 +134,7 @@ void act(handoff_self self) {
   auto& st = self->state;
   st.planner->set_exhausted(st.env->shared->disks.exhausted_peers());
   st.planner->set_disk_full(st.env->shared->disks.any_is_full());
-  auto plan = st.planner->plan(self->clock().now().time_since_epoch());
+  auto plan = st.planner->plan(self->clock().now().time_since_epoch(), &st.held->rules());
   auto of_all = st.planner->settled();
   st.env->shared.write().settled.take({of_all.until, note_all_restored(self, of_all.restored)});
   const auto& mine = st.own_replicas();

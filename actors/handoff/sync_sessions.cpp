@@ -424,16 +424,6 @@ void sync_sessions::start(const std::vector<protocol::refill_task>& refills,
                           const std::vector<protocol::catch_up_task>& catch_ups) {
   refills_due_.assign(refills.begin(), refills.end());
   catch_ups_due_.assign(catch_ups.begin(), catch_ups.end());
-  if (const auto& hold = ctx_.held->rules(); hold.is_gathering()) {
-    // The planner does not know the held writes, so an exhausted source would take the vnode's turn in every round.
-    auto applied = ctx_.planner->own_clocks();
-    auto is_exhausted = [&](const protocol::catch_up_task& x) {
-      auto known = hold.with_deltas(x.vnode, hold.with_pages(x.vnode, applied[x.vnode]));
-      return hold.holds(x.from) && !ctx_.planner->has_news_for(x.from, x.vnode, known);
-    };
-    catch_ups_due_.erase(std::remove_if(catch_ups_due_.begin(), catch_ups_due_.end(), is_exhausted),
-                         catch_ups_due_.end());
-  }
   start_sessions();
 }
 

@@ -11,13 +11,17 @@
 
 namespace crema::protocol {
 
-bool sync_planner::plan_owner(own_vnode& v, sync_plan& out) {
+bool sync_planner::plan_owner(own_vnode& v, const hold_back* hold, sync_plan& out) {
   bool all_known = true;
   std::vector<node_id> logs, sources;
   for (const auto& [node, p] : peers_) {
     if (!p.linked || !has_news_for(node, v.note.id, v.note.clock))
       continue;
     all_known = false;
+    // The hold may wait for a refill of this vnode, which in turn waits until no log is left to learn from.
+    if (hold != nullptr && hold->holds(node) &&
+        !has_news_for(node, v.note.id, hold->with_deltas(v.note.id, hold->with_pages(v.note.id, v.note.clock))))
+      continue;
     if (v.behind.count(node) == 0)
       logs.push_back(node);
     const auto* note = mirrored(node, v.note.id);

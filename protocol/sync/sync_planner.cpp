@@ -316,7 +316,7 @@ timestamp sync_planner::newest_peer_time() const {
 
 // -- What follows from it -------------------------------------------------------------------------------------------
 
-sync_plan sync_planner::plan(std::chrono::nanoseconds now) {
+sync_plan sync_planner::plan(std::chrono::nanoseconds now, const hold_back* hold) {
   constexpr std::chrono::seconds links_made_within{3};
   first_plan_at_ = first_plan_at_.value_or(now);
   is_starting_ = now < *first_plan_at_ + links_made_within;
@@ -336,7 +336,7 @@ sync_plan sync_planner::plan(std::chrono::nanoseconds now) {
     if (ring_->find_bucket(id.bucket) == nullptr)
       continue; // The shard knows another ring.
     bool done = v.note.role == vnode_role::temporary ? plan_temporary(v, out)
-                : is_whole(v.note.state)             ? plan_owner(v, out)
+                : is_whole(v.note.state)             ? plan_owner(v, hold, out)
                                                      : plan_incomplete(v, out);
     plan_meeting(v);
     done = done && (!v.meets || v.meets->met);

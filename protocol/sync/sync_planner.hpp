@@ -9,6 +9,7 @@
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/link/peer_distances.hpp"
 #include "protocol/ring/ring.hpp"
+#include "protocol/sync/hold_back/hold_back.hpp"
 #include "protocol/sync/settled_writes.hpp"
 #include "protocol/sync/tombstone_load.hpp"
 
@@ -214,7 +215,8 @@ public:
 
   /// What is to be done now. A task is named again in the next plan until what it was for is reached.
   /// @param now of a clock that never goes back.
-  sync_plan plan(std::chrono::nanoseconds now);
+  /// @param hold a source whose news are all held back has nothing more to give.
+  sync_plan plan(std::chrono::nanoseconds now, const hold_back* hold = nullptr);
   /// What to tell `peer`.
   sync_news take_news(node_id peer);
 
@@ -368,7 +370,7 @@ private:
   /// The earliest of all members' times; nothing if one of them has not been heard.
   std::optional<times> floor() const;
   // These return whether nothing is left to do until something changes.
-  bool plan_owner(own_vnode& v, sync_plan& out);
+  bool plan_owner(own_vnode& v, const hold_back* hold, sync_plan& out);
   /// Empty while a nearer source is expected. @param beyond_rank sources up to this distance come last.
   std::vector<node_id> nearest_first(const own_vnode& v, std::vector<node_id> sources,
                                      std::optional<uint32_t> beyond_rank) const;

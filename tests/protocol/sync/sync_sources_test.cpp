@@ -101,6 +101,27 @@ TEST_F(SyncSources, ATrimmedLogDoesNotCountAgainstTheNeighbour) {
   EXPECT_EQ(refill_source(), neighbour);
 }
 
+TEST_F(SyncSources, ASourceWhoseWritesAreAllHeldBackDelaysNoRefill) {
+  auto now = std::make_shared<ring>(*sites("b"));
+  now->buckets[0].mode = bucket_mode::causal;
+  planner.on_ring(now);
+  hold_back hold{self, now};
+  hold.on_liveness(far_one, true);
+  own(vnode_state::complete);
+  report({far_one});
+  dot_clock trimmed, fetched;
+  trimmed.add(dot{8, 1});
+  fetched.add(dot{7, 1});
+  planner.linked(neighbour);
+  planner.set_peer(neighbour, {where, vnode_role::owner, vnode_state::complete, trimmed});
+  planner.found_behind(where, neighbour);
+  EXPECT_EQ(planner.plan(start, &hold).catch_ups.at(0).from, far_one);
+  hold.add_page(where, fetched, 100);
+  auto plan = planner.plan(start, &hold);
+  EXPECT_TRUE(plan.catch_ups.empty());
+  EXPECT_EQ(plan.refills.at(0).from, neighbour);
+}
+
 TEST_F(SyncSources, ABusyNeighbourDoesNotStarveTheCatchUpFromOtherZones) {
   own(vnode_state::complete);
   report({far_one, neighbour});
