@@ -29,8 +29,10 @@ void time_watch::look(const fault_log& faults) {
     touched.insert(j.node);
   size_t members = 0, wrong = 0;
   for (size_t n = 0; n < w_.nodes(); ++n) {
-    members += w_.member(n) ? 1 : 0;
-    wrong += w_.member(n) ? touched.count(n) : 0;
+    const auto* m = w_.newest_ring().find(w_.cluster().nodes[n].name);
+    auto votes = m != nullptr && !m->is_vacated();
+    members += votes ? 1 : 0;
+    wrong += votes ? touched.count(n) : 0;
   }
   excused_ = excused_ || 2 * wrong >= members;
   if (excused_)
