@@ -63,7 +63,8 @@ bool meet_in_zone(const evidence& e, const key_model& k, quorum_of earlier, quor
 
 bool defaults_meet(const evidence& e, const key_model& k, const operation& write, const operation& read) {
   auto is_global = [&k](quorum_of q) {
-    return holds_throughout(k, q.op.invoked, q.op.completed, [q](const auto& x) { return !is_local_under(x, q); });
+    return holds_throughout(k, q.op.invoked, q.op.completed,
+                            [q](const auto& x) { return !is_local_under(x, q) && (q.reads || !x.gets_local_w); });
   };
   auto overlaps = [&](const world::ownership& x) { return quorums_overlap(e.bucket(k.bucket), x.numbers); };
   return holds_throughout(k, write.invoked, read.completed, overlaps) &&

@@ -140,13 +140,16 @@ std::vector<world::ownership> world::ownerships(bucket_id bucket, const std::str
     auto partition = b->partition_of(key, known.ring->partitions());
     ownership x{result.empty() ? sim_time{} : known.since, indexes(known.ring->owners_of(partition, b->n)),
                 indexes(known.ring->also_written(partition, *b)), b->present()};
+    x.gets_local_w = known.ring->joint() && b->beside().zones.local_w && !b->zones.local_w;
     x.zones.resize(b->zones.n_per_zone != 0 ? nodes() : 0);
     for (const auto& m : known.ring->members) {
       x.has_vacated = x.has_vacated || (m.is_vacated() && known.ring->owns(m.id, partition, b->n));
       if (!x.zones.empty())
         x.zones[index_of(m.id)] = m.zone;
     }
-    auto fields = [](const ownership& o) { return std::tie(o.owners, o.others, o.numbers, o.zones, o.has_vacated); };
+    auto fields = [](const ownership& o) {
+      return std::tie(o.owners, o.others, o.numbers, o.zones, o.has_vacated, o.gets_local_w);
+    };
     if (result.empty() || fields(result.back()) != fields(x))
       result.push_back(std::move(x));
   }

@@ -272,6 +272,7 @@ public:
     protocol::quorums numbers{};      ///< N, R and W for the current owners.
     std::vector<std::string> zones{}; ///< By node, if the bucket has n_per_zone.
     bool has_vacated = false;         ///< One of `owners` is vacated.
+    bool gets_local_w = false;        ///< A change under way gives the bucket local writes.
   };
   std::vector<ownership> ownerships(bucket_id bucket, const std::string& key) const;
 
