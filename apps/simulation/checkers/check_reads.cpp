@@ -315,7 +315,10 @@ void check_replies(const evidence& e, findings& out) {
     auto began = op.invoked; // A pipelined write of a session has its time after the writes before it.
     for (const auto* x = &op; x->request.seen.follows; --x)
       began = std::max(began, std::prev(x)->completed);
-    auto took = op.completed - began - e.faults.paused(op.node, began, op.completed);
+    auto paused = e.faults.paused(op.node, began, op.completed);
+    // The busy fault delays each of the messages that have piled up during a pause.
+    allowed += std::chrono::duration_cast<std::chrono::milliseconds>(paused / 20);
+    auto took = op.completed - began - paused;
     if (took > allowed + slack)
       out.push_back(
           {"replies in time",
