@@ -82,9 +82,9 @@ void get_quorum::object_received(node_id from, std::string object, uint64_t /*di
   auto digest = digest_of(rule_, object);
   if (!digest || (rule_ == conflict_rule::crdt && !convergent::examine(object)))
     return failed(from, errc::storage_failure, out);
-  x->digest = *digest; // It may have changed since the owner sent only that.
+  set_digest(*x, *digest); // It may have changed since the owner sent only that.
   x->object = std::move(object);
-  x->has_digest = x->has_object = true;
+  x->has_object = true;
   advance(out);
 }
 
@@ -95,8 +95,7 @@ void get_quorum::digest_received(node_id from, uint64_t digest, get_outbox& out)
       x = y.pending() ? &y : x;
   if (x == nullptr || x->wanted == asked::nothing || x->failed || x->has_digest)
     return;
-  x->digest = digest;
-  x->has_digest = true;
+  set_digest(*x, digest);
   advance(out);
 }
 
@@ -274,6 +273,7 @@ void get_quorum::leave_zone_if_short() {
 void get_quorum::ask(node& x, asked what, get_outbox& out) {
   assert(!x.spare);
   x.wanted = what;
+  x.may_be_outdated = false;
   if (what == asked::object)
     out.send_get(x.id);
   else
@@ -312,6 +312,34 @@ bool get_quorum::digests_agree() const {
   return true;
 }
 
+void get_quorum::set_digest(node& x, uint64_t digest) {
+  if (rule_ == conflict_rule::lww && x.owner && digest == 0 && !(x.has_digest && x.digest == 0))
+    for (auto& other : nodes_)
+      other.may_be_outdated = true;
+  x.digest = digest;
+  x.has_digest = true;
+}
+
+/// Reads the newest value again if all its holders were asked before an owner reported no object. A tombstone is
+/// collected only once every owner has it, so a value that survives this was not deleted.
+/// @returns false while the reply has to wait for that, which it does even after a hedge.
+bool get_quorum::confirm_value(get_outbox& out) {
+  if (std::any_of(nodes_.begin(), nodes_.end(), std::mem_fn(&node::is_read_again)))
+    return false;
+  if (repairing_ || std::none_of(nodes_.begin(), nodes_.end(), std::mem_fn(&node::may_be_outdated)))
+    return true;
+  auto whole = joined();
+  auto newest = decode_lww(whole);
+  auto holds_it = [digest = digest_lww(newest)](const node& x) { return x.has_object && x.digest == digest; };
+  if (!newest || newest->tombstone ||
+      std::any_of(nodes_.begin(), nodes_.end(), [&](const node& x) { return holds_it(x) && !x.may_be_outdated; }))
+    return true;
+  auto& nearest = *std::find_if(nodes_.begin(), nodes_.end(), holds_it);
+  nearest.has_object = false;
+  ask(nearest, asked::object, out);
+  return false;
+}
+
 void get_quorum::advance(get_outbox& out) {
   if (replied_)
     return repair(out);
@@ -325,13 +353,14 @@ void get_quorum::advance(get_outbox& out) {
       reply(i->object, out);
     return;
   }
+  auto is_confirmed = confirm_value(out);
   bool all = true;
   for (auto& x : nodes_) {
     all = all && (x.has_object || !x.has_digest);
     if (x.has_digest && !x.has_object && x.wanted != asked::object)
       ask(x, asked::object, out);
   }
-  if (!all && !(hedged_ && missing(&node::has_object).needed == 0))
+  if (!is_confirmed || (!all && !(hedged_ && missing(&node::has_object).needed == 0)))
     return;
   if (repairs_ == read_repair::foreground)
     return reply_held(out);

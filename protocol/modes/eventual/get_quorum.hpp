@@ -9,6 +9,9 @@
 // then no later quorum read (R + R > N) returns anything older. Fallbacks, which are not repaired, count all the same;
 // with PR the owners among them must hold it.
 //
+// An owner without an lww object may have collected a tombstone since another node answered with the deleted value. So
+// that value is returned only if a node that is asked afterwards still has it.
+//
 // An owner that is awaited, since its link is only being made, is asked as soon as it is there. It has no fallback:
 // that would know nothing of what the owner has.
 //
@@ -118,13 +121,15 @@ private:
     bool awaited = false;          // Then not reachable.
     asked wanted = asked::nothing; // The most it was asked for.
     bool has_digest = false;
-    bool has_object = false; // Then has_digest as well.
-    bool failed = false;     // For good; then neither of the above.
+    bool has_object = false;      // Then has_digest as well.
+    bool failed = false;          // For good; then neither of the above.
+    bool may_be_outdated = false; // It was last asked before an owner answered that it has no object.
     uint64_t digest = 0;
     std::string object;
 
     bool usable() const { return reachable && !failed && !spare; }
     bool may_answer() const { return usable() || (awaited && !spare); }
+    bool is_read_again() const { return has_digest && !has_object && !object.empty(); }
     bool pending() const {
       return !failed && (wanted == asked::object ? !has_object : wanted == asked::digest && !has_digest);
     }
@@ -141,6 +146,8 @@ private:
   asked what_is_wanted() const;
   void ask(node& x, asked what, get_outbox& out);
   void ask_another_for_object(get_outbox& out);
+  void set_digest(node& x, uint64_t digest);
+  bool confirm_value(get_outbox& out);
   void advance(get_outbox& out);
   bool holds(const node& x, uint64_t whole) const;
   void reply_held(get_outbox& out);

@@ -175,6 +175,32 @@ TEST(GetQuorum, RepairsAnOwnerThatHasNothing) {
   EXPECT_EQ(x.out.repaired, (repairs{{a, b}}));
 }
 
+/// Between the first answer and that of b, the first owner learns of a delete, and all owners collect its tombstone.
+TEST(GetQuorum, ReturnsNoValueWhoseTombstoneWasCollectedDuringTheRead) {
+  auto tombstone = encode_lww({6, dot{7, 6}, 0, true, ""});
+  for (auto repair : {read_repair::none, read_repair::background, read_repair::foreground})
+    for (const auto& in_digest : {tombstone, std::string{}}) {
+      started x(2, false, conflict_rule::lww, repair);
+      x.out.gets.clear();
+      x.object(a, lww(5));
+      x.digest(b, in_digest);
+      for (size_t i = 0; i < x.out.gets.size(); ++i)
+        x.object(x.out.gets[i], "");
+      EXPECT_EQ(x.out.object, "");
+    }
+}
+
+TEST(GetQuorum, ReadsAValueAgainInTheRoundThatFetchesFromAnOwnerWithoutIt) {
+  started x(2);
+  x.object(a, lww(5));
+  x.digest(b, "");
+  EXPECT_EQ(x.out.take(), (words{"get 1", "get 2"}));
+  x.object(a, lww(5));
+  x.object(b, "");
+  EXPECT_EQ(x.out.take(), (words{"object", "repair 2 from 1"}));
+  EXPECT_EQ(x.out.object, lww(5));
+}
+
 TEST(GetQuorum, RepairsNothingIfToldSo) {
   started x(2, true, conflict_rule::lww, read_repair::none);
   x.object(a, lww(5));
@@ -641,6 +667,7 @@ public:
     for (int step = 0; step < 40; ++step) {
       auto who = below(10) == 0 ? outsider : everyone_[below(static_cast<uint32_t>(everyone_.size()))];
       bool before = get_.replied();
+      auto gets_before = out_.gets.size();
       switch (below(10)) {
       case 0:
         if (below(3) == 0)
@@ -661,6 +688,9 @@ public:
       default:
         answer(who);
       }
+      for (auto i = gets_before; i < out_.gets.size(); ++i)
+        if (gave_object_.erase(out_.gets[i]) > 0) // It is read again, and can fail again.
+          gave_digest_.insert(out_.gets[i]);
       ASSERT_EQ(get_.replied(), out_.replies == 1);
       if (!before && out_.object)
         check_reply(hedged);
@@ -686,6 +716,7 @@ private:
       reachable.push_back(below(6) != 0);
       reachable_[owners_[i]] = reachable[i];
       state_[owners_[i]] = key.random_state();
+      gets_max_ += state_[owners_[i]].empty() ? 1 : 0;
     }
     everyone_ = owners_;
     for (uint32_t i = 0; below(3) != 0; ++i) {
@@ -778,7 +809,7 @@ private:
     ASSERT_EQ(out_.replies, 1);
     ASSERT_TRUE(get_.done());
     for (auto id : everyone_) {
-      ASSERT_LE(std::count(out_.gets.begin(), out_.gets.end(), id), reachable_[id] ? 1 : 0);
+      ASSERT_LE(std::count(out_.gets.begin(), out_.gets.end(), id), reachable_[id] ? gets_max_ : 0);
       ASSERT_LE(std::count(out_.digests.begin(), out_.digests.end(), id), reachable_[id] ? 1 : 0);
     }
     check_repairs();
@@ -814,6 +845,7 @@ private:
   std::mt19937 random_;
   conflict_rule rule_;
   uint32_t n_, required_, required_owners_ = 0;
+  int gets_max_ = 1;                       // For each node: one, and one for each owner without an object.
   std::vector<node_id> owners_, everyone_; // Everyone: fallbacks as well.
   std::map<node_id, bool> reachable_;
   std::map<node_id, std::string> state_;
