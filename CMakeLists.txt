@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(crema VERSION 0.5.0 LANGUAGES CXX DESCRIPTION "A distributed key-value store: eventual, causal and strong buckets on one ring")
+project(crema VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "A distributed key-value store: eventual, causal and strong buckets on one ring")
 
 set(CMAKE_CXX_STANDARD 17)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -9,7 +9,7 @@ import os
 import workload
 from harness import SLOWNESS, ClusterCase, wait_until
 
-OLDER, NEWEST = 12, 31
+OLDER, NEWEST = 12, 32
 TELLS_RELEASE = 13
 CHANGE = 60.0 * SLOWNESS
 OLD_BINARY = os.environ.get("CREMA_OLD_BINARY")
