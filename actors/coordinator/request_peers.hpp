@@ -37,7 +37,7 @@ public:
     size_t requests = 0;
     uint64_t epoch = 0; ///< The newest that it is known to know.
     bool drained = false;
-    bool is_late = false;                       ///< The gossiper finds it slow, also without any reads.
+    bool is_late = false;                       ///< The gossiper finds it slow, or it says that it is unfit.
     bool relayed = false;                       ///< Usable only through another peer.
     bool slow = false;                          ///< Much slower than others lately.
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.

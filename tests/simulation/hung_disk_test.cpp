@@ -26,6 +26,28 @@ TEST(HungDisk, OnlyItsNodeIsUnfitAndOnlyWhileItHangs) {
   }
 }
 
+TEST(HungDisk, EventualWritesAtOtherNodesGoAroundIt) {
+  auto o = three_nodes(conflict_rule::lww);
+  o.cluster.nodes.emplace_back().name = "n4";
+  o.cluster.nodes.back().host = "n4";
+  small_world w{o};
+  w.run(seconds{6});
+  w.hang_disk(0, seconds{60});
+  w.commit(1, protocol::set_weight{"n2", 2}); // The node cannot store this epoch, so it delays requests that have it.
+  w.run(seconds{7});
+  auto acknowledged = std::make_shared<size_t>();
+  for (size_t i = 0; i < 120; ++i) { // Each node asks the owners of the partitions that it lacks.
+    client_request write;
+    write.what = client_request::kind::put;
+    write.key = write.value = std::to_string(i);
+    auto count = [acknowledged](const client_reply& x) { *acknowledged += x.status == errc::ok ? 1 : 0; };
+    EXPECT_TRUE(w.submit(1 + i % 3, write, count, [] {}));
+    w.run(std::chrono::milliseconds{20});
+  }
+  w.run(seconds{3});
+  EXPECT_EQ(*acknowledged, 120U);
+}
+
 TEST(HungDisk, AWriteThatWaitsForTheStoreDoesNotCountAsRepaired) {
   small_world w{three_nodes(conflict_rule::siblings)};
   w.run(seconds{6});
