@@ -31,7 +31,7 @@ struct sim_options {
   std::string faults = "all", buckets = "all", trace, bug;
   std::vector<size_t> measure;
   unsigned round_trip_ms = 1;
-  bool sites = false, shrink = false, fail_fast = false, quiet = false;
+  bool sites = false, overlaps = false, shrink = false, fail_fast = false, quiet = false;
 };
 
 std::vector<std::string> words_of(const std::string& list) {
@@ -94,6 +94,7 @@ run_options run_of(const sim_options& o) {
   r.fault_events_max = o.fault_events;
   r.planted = o.bug;
   r.sites = o.sites;
+  r.overlaps = o.overlaps;
   r.trace_file = o.trace;
   for (const auto& word : words_of(o.faults))
     if (word == "all")
@@ -193,13 +194,16 @@ int parse_and_run(int argc, char** argv) {
   app.add_flag("--fail-fast", o.fail_fast, "Stop at the first seed that fails");
   app.add_flag("--quiet", o.quiet, "No progress on standard error");
   app.add_option("--bug", o.bug, "Plant a known bug to test the checkers (needs a build with planted bugs)");
+  app.add_flag("--overlaps", o.overlaps,
+               "Overlap lasting faults and jobs, and check that the cluster serves. Each seed draws its own cluster")
+      ->excludes("--nodes", "--minutes", "--clients", "--faults", "--buckets", "--sites", "--operations", "--shrink");
   auto* measure =
       app.add_option("--measure", o.measure,
                      "Print the costs of idling, failovers and a join for these cluster sizes, separated by commas")
           ->delimiter(',')
           ->check(CLI::Range(3, 300))
           ->excludes("--seeds", "--nodes", "--minutes", "--clients", "--faults", "--buckets", "--sites", "--trace",
-                     "--shrink");
+                     "--shrink", "--overlaps");
   app.add_option("--round-trip-ms", o.round_trip_ms, "Distance between the nodes for --measure")
       ->capture_default_str()
       ->check(CLI::Range(1, 300))

@@ -186,9 +186,11 @@ std::vector<std::string> bucket_names() {
   return names;
 }
 
-std::string command_of(const run_options& o) {
-  auto command = fmt::format("crema sim --seed {} --nodes {} --minutes {} --clients {}", o.seed, o.nodes,
-                             o.duration.count(), o.clients);
+namespace {
+
+/// The options that a run with --overlaps draws by itself.
+std::string cluster_and_load_of(const run_options& o) {
+  auto command = fmt::format("--nodes {} --minutes {} --clients {}", o.nodes, o.duration.count(), o.clients);
   std::string list;
   for (auto f : o.faults)
     list += (list.empty() ? "" : ",") + std::string{to_string(f)};
@@ -202,6 +204,13 @@ std::string command_of(const run_options& o) {
     command += " --sites";
   if (o.operations_max != 0)
     command += fmt::format(" --operations {}", o.operations_max);
+  return command;
+}
+
+} // namespace
+
+std::string command_of(const run_options& o) {
+  auto command = fmt::format("crema sim --seed {} {}", o.seed, o.overlaps ? "--overlaps" : cluster_and_load_of(o));
   if (o.fault_events_max != 0)
     command += fmt::format(" --fault-events {}", o.fault_events_max);
   if (!o.planted.empty())

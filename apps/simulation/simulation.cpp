@@ -16,6 +16,7 @@
 #include "apps/simulation/faults/switch_drill.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/settling.hpp"
+#include "apps/simulation/sites/overlap_run.hpp"
 #include "apps/simulation/sites/site_drills.hpp"
 #include "apps/simulation/workloads/collection_load.hpp"
 #include "apps/simulation/workloads/crdt_clients.hpp"
@@ -379,15 +380,20 @@ private:
   scrubs scrubs_{world_};
 };
 
+run_result run_bursts(const run_options& options) {
+  simulated_run r{options};
+  r.run();
+  return r.result();
+}
+
 } // namespace
 
 run_result run(const run_options& options) {
   protocol::plant(options.planted);
   protocol::simulated_limits = {options.seed % 4 == 0 ? 0 : options.seed, false};
-  simulated_run r{options};
-  r.run();
+  auto result = options.overlaps ? lasting::run_overlaps(options) : run_bursts(options);
   protocol::simulated_limits = {};
-  return r.result();
+  return result;
 }
 
 } // namespace crema::simulation

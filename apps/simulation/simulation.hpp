@@ -43,6 +43,7 @@ struct run_options {
   uint64_t fault_events_max = 0; ///< Stop the faults after so many (for shrinking); 0: no limit.
   std::string planted;           ///< Name of a planted bug, in builds that have them.
   bool sites = false;            ///< Adds zones and vacating, with the clients, drills and faults in sites/.
+  bool overlaps = false;         ///< A run of another kind, which draws its own cluster (sites/overlap_run.hpp).
 };
 
 struct run_result {

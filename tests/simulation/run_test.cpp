@@ -118,6 +118,8 @@ TEST(Simulation, TheCommandRepeatsTheRun) {
   o.fault_events_max = 3;
   EXPECT_EQ(command_of(o), "crema sim --seed 8 --nodes 5 --minutes 1 --clients 8 --faults crash,pause --buckets loose "
                            "--operations 50 --fault-events 3");
+  o.overlaps = true;
+  EXPECT_EQ(command_of(o), "crema sim --seed 8 --overlaps --fault-events 3");
 }
 
 TEST(Simulation, LimitsEndLoadAndFaults) {
