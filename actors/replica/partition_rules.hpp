@@ -44,6 +44,8 @@ public:
   void reserve_time(timestamp time) const;
 
   storage::write_batch& batch() const;
+  /// Changes whenever batch() has been written.
+  uint64_t batch_number() const;
   storage::cached_store& objects() const;
   convergent_keys& convergent() const;
   /// Writes what is collected, so that the store can be read.

@@ -15,6 +15,7 @@ bool shard_context::keeps_time() const { return parts_.clock.keeps_time(); }
 void shard_context::reserve_time(timestamp time) const { parts_.clock.reserve_time(time); }
 
 storage::write_batch& shard_context::batch() const { return parts_.commit.batch(); }
+uint64_t shard_context::batch_number() const { return parts_.commit.batches(); }
 storage::cached_store& shard_context::objects() const { return parts_.commit.objects(); }
 convergent_keys& shard_context::convergent() const { return parts_.convergent; }
 void shard_context::write_now(const answer_fn& answer) const { parts_.commit.write_now(answer); }

@@ -95,18 +95,11 @@ public:
             transactions_.check(faults_.log(), out);
           }))
         return;
+      if (i == moments / 2 && options_.seed % 7 == 3) // Faults, repairs and jobs go on in an idle cluster.
+        stop_clients();
     }
     world_.on_page({}); // Later steps damage the stores on purpose.
-    clients_.stop();
-    crdt_clients_.stop();
-    site_clients_.stop();
-    strong_clients_.stop();
-    listings_.stop();
-    locks_.stop();
-    rounds_.stop();
-    transactions_.stop();
-    fields_.stop();
-    collections_.stop();
+    stop_clients();
     scrubs_.stop();
     if (!advance(faults_.end_all()))
       return;
@@ -188,6 +181,19 @@ private:
   }
 
   bool advance(sim_time by) { return world_.run_until(world_.now() + by); }
+
+  void stop_clients() {
+    clients_.stop();
+    crdt_clients_.stop();
+    site_clients_.stop();
+    strong_clients_.stop();
+    listings_.stop();
+    locks_.stop();
+    rounds_.stop();
+    transactions_.stop();
+    fields_.stop();
+    collections_.stop();
+  }
 
   void begin_with_sites(bool with_drill) {
     site_clients_.start();

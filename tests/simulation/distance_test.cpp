@@ -114,6 +114,20 @@ TEST(Distance, AllPrimariesTogetherKeepTheRate) {
   EXPECT_EQ(keys_of(w, w.far), w.keys);
 }
 
+/// Between two pages, the primary rewrites its log without the replies that have grown old.
+TEST(Distance, AStrongCatchUpEndsWithoutClients) {
+  distant_world w{strong_world::with_one_partition(), 1};
+  w.crash_process(w.far);
+  w.run(seconds{3});
+  for (int i = 0; i < 1000; ++i) {
+    w.write(10 << 10);
+    w.run(milliseconds{20});
+  }
+  w.catch_up();
+  EXPECT_EQ(w.roles().in_sync.size(), 3U);
+  EXPECT_EQ(keys_of(w, w.far), w.keys);
+}
+
 TEST(Distance, AStrongCopyEndsUnderWritesThatExceedItsRate) {
   for (auto round_trip_ms : {2, 60, 200}) {
     SCOPED_TRACE(round_trip_ms);

@@ -20,7 +20,7 @@ auto with_owned_key(const std::function<bool(uint64_t, const std::string&)>& vis
 } // namespace
 
 storage::write_batch& strong_store::batch() {
-  unwritten_ = true;
+  last_batch_ = context_.batch_number();
   return context_.batch();
 }
 

@@ -67,9 +67,8 @@ public:
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
   bool has_failed() const { return failed_; }
-  /// Has it put something into the shard's batch since that was last written? Reads do not see it.
-  bool has_unwritten() const { return unwritten_; }
-  void on_written() { unwritten_ = false; }
+  /// True if it has put something into the shard's batch since that was last written. Reads do not see it.
+  bool has_unwritten() const { return last_batch_ == context_.batch_number() && context_.batch().operations() > 0; }
 
 private:
   storage::store::key_ref locate(std::string_view name) const;
@@ -89,7 +88,8 @@ private:
   std::map<std::string, std::shared_future<void>> loading_; // For read_if_loaded().
   size_t use_pieces_ = 0;                                   // The number of stored pieces of the use table.
   read_rule next_read_;
-  bool failed_ = false, unwritten_ = false, reads_pages_ = false, is_primary_ = false;
+  std::optional<uint64_t> last_batch_; // The number of the last batch that it has added to.
+  bool failed_ = false, reads_pages_ = false, is_primary_ = false;
 };
 
 } // namespace crema

@@ -40,7 +40,6 @@ void write_rounds::on_written() {
     return;
   auto now = context_.env().own_time();
   for (auto* x : held_.busy) {
-    x->store.on_written();
     x->partition->on_written(now, x->sender(context_));
     if (x->partition->wants_disk() && !needs_fsync(*x)) {
       x->partition->on_sync();
