@@ -5,11 +5,14 @@
 #include "storage/files.hpp"
 #include "storage/history_file.hpp"
 #include "storage/identity_file.hpp"
-#include "storage/rocksdb_store.hpp"
+#include "storage/write_witness.hpp"
+
+#include <fmt/format.h>
 
 #include <cerrno>
 #include <filesystem>
 #include <random>
+#include <utility>
 
 #include <fcntl.h>
 #include <mutex>
@@ -198,6 +201,51 @@ public:
   locked_directory(std::string path, descriptor lock, identity_record record, bool created)
       : path_(std::move(path)), lock_(std::move(lock)), record_(std::move(record)), created_(created) {}
 
+  /// Brings identity.json up to date for the run that begins.
+  status record_start(const identity& expected, const std::string& boot_id, bool copied) {
+    if (copied || (!created_ && record_.replica == 0)) {
+      record_.copied = true;
+      record_.copy_id = random_replica_id();
+      record_.clean_copy = record_.clean;
+      record_.witness = 0; // It belongs to the original.
+    }
+    if (!record_.clean && !boot_id.empty() && boot_id == record_.boot_id) // /dev/shm need not be in memory.
+      witness_ = write_witness::find(record_.witness);
+    if (created_ || copied || record_.replica == 0 || (!record_.clean && !witness_))
+      record_.replica = random_replica_id();
+    auto members = record_.who.members;
+    record_.who = expected;
+    if (!created_)
+      record_.who.members = std::move(members);
+    record_.boot_id = boot_id;
+    record_.clean = false;
+    auto what = witness_ ? save() : save_with_new_witness();
+    if (!what.ok())
+      return what;
+    std::error_code code;
+    if (fs::remove(creating_path(path_), code))
+      return sync_directory(path_);
+    return code ? status{creating_path(path_) + ": cannot be removed: " + code.message()} : status{};
+  }
+
+  open_result open_store(rocksdb_options options) override {
+    options.witness = witness_;
+    auto store = open_rocksdb(database_path(), options, created_);
+    auto warn = options.warn ? options.warn : [](const std::string& /*text*/) {};
+    if (!witness_)
+      warn(witness_error_ + ". A kill of this process will count as a crash of the machine");
+    if (!store.opened || !witness_ || store.opened->written() >= witness_->written())
+      return store;
+    warn(fmt::format("{}: the volume has lost writes that were not synced, although the machine has not rebooted: "
+                     "they end at {} instead of {}. This node goes on under a new replica id",
+                     database_path(), store.opened->written(), witness_->written()));
+    std::lock_guard lock{mutex_};
+    record_.replica = random_replica_id();
+    if (auto saved = save(); !saved.ok())
+      return {nullptr, saved};
+    witness_->reset(); // Only now: a crash before this must not hide the loss.
+    return store;
+  }
   replica_id replica() const override { return record_.replica; }
   bool created() const override { return created_; }
   bool copied() const override { return record_.copied; }
@@ -225,15 +273,13 @@ public:
     record_.who.cluster = cluster;
     record_.replica = random_replica_id(); // Copies of other nodes may know later writes under the old one.
     record_.copied = false;                // There is nobody who knows more.
-    record_.clean = true;
-    return save();
+    return save_clean();
   }
   status mark_clean() override {
     std::lock_guard lock{mutex_};
-    record_.clean = true;
     record_.copied = false;
     record_.damage.clear();
-    return save();
+    return save_clean();
   }
 
 private:
@@ -241,40 +287,30 @@ private:
     auto written = write_identity(path_, record_);
     return !written.ok() && release_ballast(db_path(path_)) ? write_identity(path_, record_) : written;
   }
+  status save_with_new_witness() {
+    write_witness::remove(std::exchange(record_.witness, random_replica_id()));
+    if (auto made = write_witness::create(record_.witness, path_))
+      witness_ = std::move(*made);
+    else
+      witness_error_ = made.error().text;
+    return save();
+  }
+  status save_clean() {
+    record_.clean = true;
+    auto saved = save();
+    if (saved.ok())
+      write_witness::remove(record_.witness);
+    return saved;
+  }
 
   std::string path_;
   descriptor lock_;          ///< Closing it gives the lock back.
   mutable std::mutex mutex_; // For the record.
   identity_record record_;
   bool created_;
+  std::shared_ptr<write_witness> witness_; ///< Null if it cannot be created.
+  std::string witness_error_;
 };
-
-/// Brings identity.json up to date for the run that begins.
-status record_start(const std::string& path, const identity& expected, const std::string& boot_id, bool created,
-                    bool copied, identity_record& record) {
-  auto rebooted = boot_id.empty() || boot_id != record.boot_id;
-  if (copied || (!created && record.replica == 0)) {
-    record.copied = true;
-    record.copy_id = random_replica_id();
-    record.clean_copy = record.clean;
-  }
-  // Counters of writes that were never synced may be lost: they must not be given out again under the same id.
-  if (created || copied || record.replica == 0 || (!record.clean && rebooted))
-    record.replica = random_replica_id();
-  auto members = record.who.members;
-  record.who = expected;
-  if (!created)
-    record.who.members = std::move(members);
-  record.boot_id = boot_id;
-  record.clean = false;
-  auto what = write_identity(path, record);
-  if (!what.ok())
-    return what;
-  std::error_code code;
-  if (fs::remove(creating_path(path), code))
-    return sync_directory(path);
-  return code ? status{creating_path(path) + ": cannot be removed: " + code.message()} : status{};
-}
 
 } // namespace
 
@@ -306,11 +342,12 @@ directory_result open_data_directory(const std::string& path, const identity& ex
     what = create_content(path);
   auto copied = is_a_copy(path, record);
   record.born = {{"LOCK", birth_of(lock_path(path))}, {"db", birth_of(db_path(path))}};
+  auto opened = std::make_unique<locked_directory>(path, std::move(lock), std::move(record), created);
   if (what.ok())
-    what = record_start(path, expected, boot_id, created, copied, record);
+    what = opened->record_start(expected, boot_id, copied);
   if (!what.ok())
     return {nullptr, what};
-  return {std::make_unique<locked_directory>(path, std::move(lock), std::move(record), created), {}};
+  return {std::move(opened), {}};
 }
 
 status lock_data_directory(const std::string& path, const identity& expected, descriptor& lock) {
@@ -354,6 +391,7 @@ status set_aside(const std::string& path, const descriptor& /*lock*/) {
     return {path + ": cannot move what it holds to " + to + ": " + code.message()};
   // The identity last: until it is gone, this can be repeated, and without a database nothing starts.
   found.record->replica = 0;
+  write_witness::remove(found.record->witness);
   auto what = write_identity(to, *found.record);
   if (what.ok() && !fs::remove(identity_path(path), code) && code)
     what = {identity_path(path) + ": cannot be removed: " + code.message()};

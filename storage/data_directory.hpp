@@ -1,8 +1,8 @@
 // The directory of one node: who it belongs to, and which replica id names its writes.
 //
 //   <data_dir>/LOCK            locked (flock) while a node runs in it; holds its pid
-//   <data_dir>/identity.json   format, cluster, node, partitions, members, buckets, replica id, boot id, clean stop,
-//                              recorded damage
+//   <data_dir>/identity.json   format, cluster, node, partitions, members, buckets, replica id, boot id, witness,
+//                              clean stop, recorded damage
 //   <data_dir>/history.json    see history_file.hpp
 //   <data_dir>/events.json     likewise
 //   <data_dir>/db/             RocksDB
@@ -11,7 +11,7 @@
 
 #include "base/types.hpp"
 #include "storage/files.hpp"
-#include "storage/store.hpp"
+#include "storage/rocksdb_store.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -50,9 +50,11 @@ status check_data_directory(const std::string& path, const identity& expected);
 class data_directory {
 public:
   virtual ~data_directory() = default;
-  /// Names this directory's writes. New (random, never 0) for a new directory, for a copy of one (its original may have
-  /// gone on: a restored backup), and when the last run did not stop cleanly *and* the machine has rebooted since: the
-  /// newest counters may be lost then, and a dot used twice is data loss.
+  /// Opens the database. Every write must go through a store that was opened here.
+  virtual open_result open_store(rocksdb_options options) = 0;
+  /// Names this directory's writes, and is final after open_store(). A dot that is assigned twice loses data, so the id
+  /// is kept only if the database provably has every write that was made under it: after an orderly stop, or if it
+  /// reaches its write_witness. A copy of a directory takes a new id too, because its original may have gone on.
   virtual replica_id replica() const = 0;
   /// Was it created by this call?
   virtual bool created() const = 0;

@@ -52,6 +52,7 @@ json to_json(const identity_record& record) {
           {"buckets", buckets},
           {"replica_id", to_hex(record.replica)},
           {"boot_id", record.boot_id},
+          {"witness", to_hex(record.witness)},
           {"clean_stop", record.clean},
           {"copied", record.copied},
           {"copy_id", to_hex(record.copy_id)},
@@ -81,6 +82,7 @@ std::optional<identity_record> from_json(const json& in) {
   if (!replica || !copy_id)
     return std::nullopt;
   record.copy_id = *copy_id;
+  record.witness = from_hex(in.value("witness", "")).value_or(0);
   record.clean_copy = in.value("clean_copy", false);
   record.replica = *replica;
   return record;

@@ -13,6 +13,7 @@ struct identity_record {
   identity who;
   replica_id replica = 0;      ///< 0 (written as ""): take a new one at the next start.
   std::string boot_id;         ///< Of the machine when the last run began.
+  uint64_t witness = 0;        ///< The id of the write_witness of the last run; 0: it had none.
   bool clean = false;          ///< Did the last run stop in good order?
   bool copied = false;         ///< This directory came as a copy, and no run has stopped in good order since.
   uint64_t copy_id = 0;        ///< Chosen when the directory was found to be a copy; 0: it never was.

@@ -2,7 +2,6 @@
 
 #include "storage/blob_files.hpp"
 #include "storage/damage.hpp"
-#include "storage/data_directory.hpp"
 #include "storage/database_format.hpp"
 #include "storage/keys.hpp"
 
@@ -69,7 +68,7 @@ rocksdb::Status open_with(database& target, rocksdb::DBOptions options, const ro
   return s;
 }
 
-status fill_new_database(const std::string& path, const rocksdb_options& sizes, const std::string& boot_id) {
+status fill_new_database(const std::string& path, const rocksdb_options& sizes) {
   database made;
   made.path = path;
   auto options = database_options(sizes);
@@ -84,16 +83,16 @@ status fill_new_database(const std::string& path, const rocksdb_options& sizes, 
                      rocksdb::Slice{format_version.data(), format_version.size()});
   if (!s.ok())
     return {path + ": the database cannot be created: " + s.ToString()};
-  return made.synced.open(path, {boot_id, made.db->GetLatestSequenceNumber(), 0});
+  return made.synced.open(path, {{}, made.db->GetLatestSequenceNumber(), 0});
 }
 
 /// Makes the database under another name and renames it when it is whole, so that a directory with the final name but
 /// without CURRENT is always damage and never a creation that was cut short.
-status create_database(const std::string& path, const rocksdb_options& sizes, const std::string& boot_id) {
+status create_database(const std::string& path, const rocksdb_options& sizes) {
   auto unfinished = path + ".new";
   std::error_code code;
   fs::remove_all(unfinished, code);
-  auto filled = fill_new_database(unfinished, sizes, boot_id);
+  auto filled = fill_new_database(unfinished, sizes);
   if (!filled.ok())
     return filled;
   fs::rename(unfinished, path, code); // Replaces an empty directory.
@@ -115,15 +114,11 @@ status explain_logs(const database& target, const rocksdb::Status& s) {
   return is_media_error(s.ToString()) ? damaged(target.path, s.ToString()) : explain(target.path, s);
 }
 
-/// Replays the write-ahead log. What counts as damage depends on what can have happened since the last sync:
-///  - Nothing but an orderly stop: every file must be whole (kAbsoluteConsistency). Tried first, it changes nothing on
-///    disk when it fails, and tells how far the log is good.
-///  - The process died: the kernel still wrote what it had accepted, so at most the last record is cut short
-///    (kTolerateCorruptedTailRecords). Anything else is damage.
-///  - The machine went down: what was not synced may be cut, zeroed or written in any order. The log then counts up to
-///    the first flaw (kPointInTimeRecovery).
-/// In each case all that was synced must be before the flaw, or in table files already.
-status replay(database& target, const rocksdb_options& sizes, const synced_state& synced, bool rebooted) {
+/// Replays the write-ahead log. A crash of the machine or of the volume can leave what was not synced cut, zeroed or
+/// written in any order, so the log counts up to its first flaw (kPointInTimeRecovery). All that was synced must be
+/// before that flaw, or in table files already. kAbsoluteConsistency is tried first, because it changes nothing on disk
+/// when it fails, and tells how far the log is good.
+status replay(database& target, const rocksdb_options& sizes, const synced_state& synced) {
   uint64_t first_write = 0;
   if (auto s = check_logs(target.path, synced.sequence, first_write); !s.ok())
     return explain_logs(target, s);
@@ -133,15 +128,15 @@ status replay(database& target, const rocksdb_options& sizes, const synced_state
   if (s.IsCorruption() && target.check->started()) {
     auto first = s;
     if (target.check->last() >= synced.sequence) {
-      options.wal_recovery_mode =
-          rebooted ? WALRecoveryMode::kPointInTimeRecovery : WALRecoveryMode::kTolerateCorruptedTailRecords;
+      options.wal_recovery_mode = WALRecoveryMode::kPointInTimeRecovery;
       s = open_with(target, options, sizes, first_write);
     }
     if (s.IsCorruption())
       return damaged(target.path, target.check->describe_end(synced.sequence) + " (" + first.ToString() + ")");
     if (s.ok() && sizes.warn)
-      sizes.warn(target.path + ": the last writes before " + (rebooted ? "the machine went down" : "the process died") +
-                 " were incomplete in the write-ahead log and are dropped; none of them had been synced (" +
+      sizes.warn(target.path +
+                 ": the last writes before the crash were incomplete in the write-ahead log and are dropped; none of "
+                 "them had been synced (" +
                  first.ToString() + ")");
   }
   return s.ok() ? status{} : explain(target.path, s);
@@ -159,7 +154,6 @@ status check_opened(database& opened) {
 }
 
 database_result open_checked(const std::string& path, const rocksdb_options& options, bool create, bool read_only) {
-  auto boot_id = options.boot_id ? *options.boot_id : current_boot_id();
   std::error_code code;
   auto kind = fs::status(path, code);
   if (fs::exists(kind) && !fs::is_directory(kind))
@@ -172,7 +166,7 @@ database_result open_checked(const std::string& path, const rocksdb_options& opt
   if (!there && !create)
     return {nullptr, damaged(path, "it is missing")};
   if (!there) {
-    auto created = create_database(path, options, boot_id);
+    auto created = create_database(path, options);
     if (!created.ok())
       return {nullptr, created};
   }
@@ -199,14 +193,13 @@ database_result open_checked(const std::string& path, const rocksdb_options& opt
   auto opened = std::make_unique<database>();
   opened->path = path;
   opened->is_read_only = read_only;
-  auto rebooted = boot_id.empty() || boot_id != synced.boot_id;
-  auto what = replay(*opened, options, synced, rebooted);
+  auto what = replay(*opened, options, synced);
   if (what.ok())
     what = check_opened(*opened);
   // What RocksDB replayed it has flushed to synced files: all of it is on disk now.
   auto last = what.ok() ? opened->db->GetLatestSequenceNumber() : 0;
   if (what.ok() && !read_only)
-    what = opened->synced.open(path, {boot_id, last, last});
+    what = opened->synced.open(path, {{}, last, last});
   if (!what.ok())
     return {nullptr, what};
   return {std::move(opened), {}};

@@ -9,9 +9,10 @@
 #include "storage/rocksdb_open.hpp"
 #include "storage/space_watch.hpp"
 #include "storage/startup_reads.hpp"
-#include "storage/sync_thread.hpp"
+#include "storage/sync_queue.hpp"
 #include "storage/table_files.hpp"
 #include "storage/worker_pool.hpp"
+#include "storage/write_witness.hpp"
 
 #include <rocksdb/snapshot.h>
 
@@ -29,7 +30,8 @@ public:
   rocksdb_store(std::unique_ptr<database> opened, const rocksdb_options& options)
       : database_(std::move(opened)), health_(*database_->health),
         space_(options.tell_space ? std::make_unique<space_watch>(*database_, options) : nullptr),
-        reclaimer_(*database_, space_.get()), background_([this] { sync().ok(); }) {}
+        reclaimer_(*database_, space_.get()), witness_(options.witness),
+        syncs_([this] { return written(); }, [this](uint64_t upto) { return sync_log(upto); }) {}
   ~rocksdb_store() override {
     if (space_)
       space_->stop(); // The threads that are joined next may be waiting for space.
@@ -66,23 +68,11 @@ public:
     });
   }
 
-  status sync() override {
-    if (health_.has_failed())
-      return health();
-    auto written = database_->db->GetLatestSequenceNumber();
-    if (written <= database_->synced.sequence())
-      return {}; // An idle node leaves its disk in peace.
-    auto s = database_->db->SyncWAL();
-    if (!s.ok())
-      return fail("sync", s);
-    auto noted = database_->synced.advance(written);
-    return noted.ok() ? status{} : health_.fail("sync", noted.error);
-  }
-
+  status sync() override { return health_.has_failed() ? health() : syncs_.sync(); }
   void sync_later(const std::function<void(status)>& done) override {
-    syncer_.add([this, done] { done(sync()); });
+    health_.has_failed() ? done(health()) : syncs_.sync_later(done);
   }
-  void request_sync() override { background_.request(); }
+  void request_sync() override { syncs_.sync_later({}); }
   status health() const override { return health_.failure(); }
   uint64_t written() const override { return database_->db->GetLatestSequenceNumber(); }
   uint64_t synced() const override { return database_->synced.sequence(); }
@@ -241,11 +231,22 @@ private:
       return std::nullopt;
     if (!s.ok())
       return fail("write", s);
+    if (witness_)
+      witness_->note(written());
     if (!mine.dropped().empty() || !mine.erased().empty())
       reclaimer_.note(mine.dropped(), mine.erased());
     if (space_)
       space_->note_written(mine.bytes());
     return status{};
+  }
+
+  status sync_log(uint64_t upto) {
+    if (health_.has_failed())
+      return health();
+    if (auto s = database_->db->SyncWAL(); !s.ok())
+      return fail("sync", s);
+    auto noted = database_->synced.advance(upto);
+    return noted.ok() ? status{} : health_.fail("sync", noted.error);
   }
 
   bool is_stopped() const { return is_set(rocksdb::DB::Properties::kIsWriteStopped); }
@@ -263,11 +264,11 @@ private:
   std::unique_ptr<database> database_;
   database_health& health_;
   database_reader reader_{*database_};
-  std::unique_ptr<space_watch> space_; ///< May be null.
-  std::atomic<bool> halted_{false};    ///< The last attempt found writers stopped or slowed down.
-  reclaimer reclaimer_;                ///< It compacts the database.
-  sync_thread background_;             ///< It syncs this.
-  worker_pool syncer_{"crema-sync"};   ///< The same, for whoever waits for it.
+  std::unique_ptr<space_watch> space_;     ///< May be null.
+  std::atomic<bool> halted_{false};        ///< The last attempt found writers stopped or slowed down.
+  reclaimer reclaimer_;                    ///< It compacts the database.
+  std::shared_ptr<write_witness> witness_; ///< May be null.
+  sync_queue syncs_;
   mutable background_reads loads_{reader_};
   worker_pool writer_{"crema-write"}; ///< Last: it writes what had to wait.
 };

@@ -9,21 +9,20 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 namespace crema::storage {
 
+class write_witness;
+
 struct rocksdb_options {
   size_t cache_bytes = 32 << 20;    ///< Block cache, shared by all column families; index and filter blocks included.
   size_t memtable_bytes = 16 << 20; ///< Size at which a memtable is flushed; each column family has up to two.
-  uint64_t table_file_bytes = 64 << 20;   ///< The sizes of other files and of levels follow from it.
-  uint64_t compaction_bytes = 1600 << 20; ///< The most input of one compaction below level 0.
-  int background_threads = 2;             ///< Flushes and compactions.
-  int table_files_max = 256;              ///< Open at a time; there are some 30 more for logs and the like.
-  /// The boot that writes belong to; default: current_boot_id(). Another boot than at the last open means that writes
-  /// which were never synced may be lost or torn; an argument for tests.
-  std::optional<std::string> boot_id;
+  uint64_t table_file_bytes = 64 << 20;         ///< The sizes of other files and of levels follow from it.
+  uint64_t compaction_bytes = 1600 << 20;       ///< The most input of one compaction below level 0.
+  int background_threads = 2;                   ///< Flushes and compactions.
+  int table_files_max = 256;                    ///< Open at a time; there are some 30 more for logs and the like.
+  std::shared_ptr<write_witness> witness;       ///< Told of each write before it returns. May be null.
   std::function<void(const std::string&)> warn; ///< Told what an operator should know although the store opens.
   /// Told how full the disk is, from any thread and several times a second. Empty: the disk is not watched.
   std::function<void(const protocol::disk_state&)> tell_space;

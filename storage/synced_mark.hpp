@@ -1,8 +1,8 @@
 // <db>/SYNCED: how far the write-ahead log is known to be on disk. One line, rewritten in place after every sync:
 //
-//   crema-synced 1 <boot id of the machine> [<sequence number at the last open> ]<sequence number> <checksum>
+//   crema-synced 1 <boot id, or -> [<sequence number at the last open> ]<sequence number> <checksum>
 //
-// The first releases write no first number. They take it for a part of the boot id, and the machine for rebooted.
+// Only releases up to 0.5.0 write a boot id. The first ones write no first number, and read it as a part of that id.
 //
 // At start it tells a torn end (written, never synced: a crash explains it) from the loss of synced writes (nothing
 // explains it, so the database is refused). The file itself is synced only at open and close: what is read back after a
@@ -18,7 +18,7 @@
 namespace crema::storage {
 
 struct synced_state {
-  std::string boot_id;   ///< Of the machine when the database was last opened. May be empty: unknown.
+  std::string boot_id;   ///< Read only to verify the checksum.
   uint64_t sequence = 0; ///< All writes up to this one were synced.
   uint64_t opened = 0;   ///< All up to this one are in table files. 0: unknown.
 };

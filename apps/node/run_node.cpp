@@ -240,7 +240,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   shared_handle shared;
   options.reserve_bytes = uint64_t{config.storage.reserve_mb} << 20;
   options.tell_space = [shared](const protocol::disk_state& state) { shared.write().disks.set_own(state); };
-  auto store = storage::open_rocksdb(directory.opened->database_path(), options, directory.opened->created());
+  auto store = directory.opened->open_store(options);
   if (!store.opened)
     return end_start(self, config, *directory.opened, store.what.error);
   auto was_let_in = [&store] { // Or it cannot be told: the node finds out what is wrong.

@@ -4,7 +4,6 @@
 #include "apps/node/run_node.hpp"
 #include "apps/node/start_checks.hpp"
 #include "storage/identity_file.hpp"
-#include "storage/rocksdb_store.hpp"
 
 #include <fmt/format.h>
 
@@ -28,7 +27,7 @@ std::string detach_copy(const config::cluster_config& file, const std::string& n
   auto directory = storage::open_data_directory(data_dir, identity, storage::current_boot_id());
   if (!directory.opened)
     return directory.what.error;
-  auto store = storage::open_rocksdb(directory.opened->database_path(), {}, false);
+  auto store = directory.opened->open_store({});
   if (!store.opened)
     return store.what.error;
   if (auto failed = make_own_cluster(*store.opened, config, old_cluster); !failed.empty())

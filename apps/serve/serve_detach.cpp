@@ -68,7 +68,7 @@ result<std::string> detach_directory(const std::string& dir, const std::vector<s
   auto opened = storage::open_data_directory(data_dir, who, storage::current_boot_id());
   if (!opened.opened)
     return fail(opened.what.error);
-  auto store = storage::open_rocksdb(opened.opened->database_path(), {}, false);
+  auto store = opened.opened->open_store({});
   if (!store.opened)
     return fail(store.what.error);
   if (auto why = make_own_cluster(*store.opened, copy, who.cluster); !why.empty())

@@ -1,9 +1,13 @@
 """Nodes die by SIGKILL under load: nothing that was acknowledged may be missing."""
 
+import json
+import os
+import pathlib
+import subprocess
 import time
 import unittest
 
-from harness import SLOWNESS, ClusterCase
+from harness import SLOWNESS, ClusterCase, wait_until
 from workload import Load
 
 KEYS = 10_000
@@ -119,6 +123,44 @@ class KillAll(ClusterCase):
             for node in cluster:
                 for earlier in range(round_number + 1):
                     self.assertEqual(node.ask("GET", f"round-{earlier}", db=1), str(earlier).encode())
+
+
+class LostTail(ClusterCase):
+    def test_a_node_changes_its_replica_id_when_its_volume_has_lost_writes_but_not_after_a_kill(self):
+        cluster = self.cluster(start=False)
+        node, hold, library = cluster["n1"], cluster.directory / "hold", cluster.directory / "hold_sync.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold)}
+        data = cluster.directory / node.entry["data_dir"]
+
+        def replica_id():
+            return json.loads((data / "identity.json").read_text())["replica_id"]
+
+        def restart():
+            hold.unlink(missing_ok=True)
+            node.start()
+            cluster.wait_ready()
+
+        cluster.start()
+        first = replica_id()
+        self.assertEqual(node.ask("SET", "k", "kept"), "OK")
+        node.kill()
+        restart()
+        self.assertEqual(replica_id(), first)
+
+        hold.touch()
+        log = max((data / "db").glob("*.log"))
+        size = log.stat().st_size
+        self.assertEqual(node.ask("SET", "k", "lost here"), "OK")
+        wait_until(lambda: log.stat().st_size > size, 10, "the write is in the log")
+        self.assertEqual(node.ask("SET", "k", "lost here too"), "OK")
+        node.kill()
+        os.truncate(log, size)
+        restart()
+        self.assertNotEqual(replica_id(), first)
+        self.assertEqual(node.ask("SET", "k", "new"), "OK")
+        node.kill()
+        self.assertEqual(cluster["n2"].ask("GET", "k"), b"new")
 
 
 class NewestValue(ClusterCase):

@@ -109,9 +109,8 @@ bool reads_all(const layered_database& model, store& s, size_t first = 0) {
   return is_whole;
 }
 
-bool opens_and_reads_all(const layered_database& model, const std::string& path, size_t first = 0,
-                         const char* boot = "boot 1") {
-  auto result = open_rocksdb(path, small_files(boot), false);
+bool opens_and_reads_all(const layered_database& model, const std::string& path, size_t first = 0) {
+  auto result = open_rocksdb(path, small_files(), false);
   EXPECT_TRUE(result.opened || is_damage(result.what.error)) << result.what.error;
   return result.opened && reads_all(model, *result.opened, first);
 }
@@ -155,8 +154,7 @@ TEST(DamageSweep, EveryOutcomeIsTheRightDataOrADetectedFault) {
       auto meta = copy_of_meta(parent_of(path));
       EXPECT_TRUE(meta.opened ? model.compare(*meta.opened, read_meta).ok() : is_damage(meta.what.error))
           << meta.what.error;
-      const auto* boot = random() % 2 == 0 ? "boot 1" : "boot 2";
-      detected += opens_and_reads_all(model, path, random(), boot) ? 0 : 1;
+      detected += opens_and_reads_all(model, path, random()) ? 0 : 1;
       compacts(path);
       opens_and_reads_all(model, path, random());
     }
@@ -251,7 +249,7 @@ TEST(DamageSweep, AManifestThatACrashHasTornOpens) {
     temporary_directory torn{in_memory()};
     fs::copy(path, torn.path());
     fs::resize_file(torn.path() / manifest, at);
-    EXPECT_TRUE(opens_and_reads_all(model, torn.path(), 0, at % 2 == 0 ? "boot 1" : "boot 2")) << at;
+    EXPECT_TRUE(opens_and_reads_all(model, torn.path())) << at;
   }
 }
 

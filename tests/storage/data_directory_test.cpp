@@ -2,6 +2,7 @@
 #include "storage/data_directory.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/rocksdb_store.hpp"
+#include "storage/write_witness.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
 #include <gtest/gtest.h>
@@ -11,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <sstream>
+#include <utility>
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -74,6 +76,26 @@ protected:
     }
     return directory->replica();
   }
+  /// Opens the store, and is killed after two writes that are not synced. @returns the replica id of that run.
+  replica_id write_and_die() {
+    auto directory = open();
+    rocksdb_options options;
+    options.warn = [this](const std::string& text) { warnings_ += text; };
+    auto store = directory->open_store(options);
+    EXPECT_EQ(store.what.error, "");
+    log_.clear();
+    for (const auto& entry : fs::directory_iterator{file("db")})
+      if (entry.path().extension() == ".log")
+        log_ = std::max(log_, entry.path());
+    for (const auto* name : {"first", "second"}) {
+      bytes_before_last_write_ = fs::file_size(log_);
+      auto batch = store.opened->make_batch();
+      batch->put_meta(name, "value");
+      EXPECT_EQ(store.opened->write(*batch).error, "");
+    }
+    return directory->replica();
+  }
+  uint64_t witness() const { return read_identity(path_).record.value().witness; }
   /// Check and open both refuse, with all of these words, and write nothing.
   void expect_refused(const std::vector<std::string>& words) {
     auto before = snapshot(root_.path());
@@ -90,6 +112,9 @@ protected:
   temporary_directory root_;
   std::string path_ = root_ / "data/n1";
   identity identity_ = some_identity();
+  fs::path log_;
+  uintmax_t bytes_before_last_write_ = 0;
+  std::string warnings_;
 };
 
 // -- Life -----------------------------------------------------------------------------------------------------------
@@ -125,9 +150,65 @@ TEST_F(DataDirectory, GetsAReplicaIdOfItsOwn) {
   EXPECT_NE(run(true, "boot 1"), first);
 }
 
-TEST_F(DataDirectory, KeepsItsReplicaIdAfterAKillOnTheSameBoot) {
-  auto first = run(false, "boot 1");
-  EXPECT_EQ(run(false, "boot 1"), first);
+TEST_F(DataDirectory, KeepsItsReplicaIdAfterAnyNumberOfKills) {
+  auto first = write_and_die();
+  EXPECT_EQ(run(false, "boot 1"), first) << "killed before the store was open";
+  for (int kills = 0; kills < 3; ++kills)
+    EXPECT_EQ(write_and_die(), first);
+  EXPECT_EQ(warnings_, "");
+}
+
+TEST_F(DataDirectory, TakesANewReplicaIdWhenTheVolumeLosesAWriteWithoutAReboot) {
+  std::map<std::string, std::function<void()>> losses;
+  losses["cut between two records"] = [&] { fs::resize_file(log_, bytes_before_last_write_); };
+  losses["cut within a record"] = [&] { fs::resize_file(log_, bytes_before_last_write_ + 9); };
+  losses["a hole before a sound record"] = [&] { replace(log_, "first", std::string(5, '\0')); };
+  for (const auto& [how, lose] : losses) {
+    SCOPED_TRACE(how);
+    auto before = write_and_die();
+    lose();
+    run(false, "boot 1"); // A start that ends early does not hide the loss.
+    warnings_.clear();
+    auto after = write_and_die();
+    EXPECT_NE(after, before);
+    EXPECT_NE(warnings_.find("the volume has lost writes"), std::string::npos) << warnings_;
+    EXPECT_EQ(write_and_die(), after) << "once";
+  }
+}
+
+TEST_F(DataDirectory, TakesOnlyOneNewReplicaIdForALossEvenIfItWritesNothing) {
+  auto before = write_and_die();
+  fs::resize_file(log_, 0);
+  auto directory = open();
+  ASSERT_EQ(directory->open_store({}).what.error, "");
+  auto after = directory->replica();
+  directory.reset();
+  EXPECT_NE(after, before);
+  EXPECT_EQ(write_and_die(), after);
+}
+
+TEST_F(DataDirectory, TakesANewReplicaIdAfterAKillWithoutAWitness) {
+  auto first = write_and_die();
+  write_witness::remove(witness());
+  auto second = write_and_die();
+  EXPECT_NE(second, first);
+  replace(file("identity.json"), "\"witness\"", "\"unknown\""); // An older release has run since.
+  EXPECT_NE(write_and_die(), second);
+}
+
+TEST_F(DataDirectory, LeavesNoWitnessBehind) {
+  run(false, "boot 1");
+  auto of_first_boot = witness();
+  ASSERT_NE(write_witness::find(of_first_boot), nullptr);
+  run(true, "boot 2");
+  EXPECT_EQ(write_witness::find(of_first_boot), nullptr);
+  EXPECT_EQ(write_witness::find(witness()), nullptr);
+
+  run(false, "boot 2");
+  auto of_removed = witness();
+  fs::remove_all(std::exchange(path_, root_ / "data/other"));
+  run(true, "boot 2");
+  EXPECT_EQ(write_witness::find(of_removed), nullptr);
 }
 
 TEST_F(DataDirectory, KeepsItsReplicaIdOverARebootAfterACleanStop) {

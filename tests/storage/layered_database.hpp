@@ -14,9 +14,8 @@
 
 namespace crema::storage::testing {
 
-inline rocksdb_options small_files(const char* boot = "boot 1") {
+inline rocksdb_options small_files() {
   rocksdb_options options;
-  options.boot_id = boot;
   options.table_file_bytes = 256 << 10; // Large enough that no compaction starts by itself.
   return options;
 }

@@ -47,14 +47,7 @@ protected:
     spdlog::default_logger()->set_level(spdlog::level::err);
   } // A warning per crash would bury the results.
 
-  static rocksdb_options options(const std::string& boot) {
-    rocksdb_options result;
-    result.boot_id = boot;
-    return result;
-  }
-  static open_result open(const std::string& path, bool create = false, const std::string& boot = "boot 1") {
-    return open_rocksdb(path, options(boot), create);
-  }
+  static open_result open(const std::string& path, bool create = false) { return open_rocksdb(path, {}, create); }
   /// Writes the keys first..last, each with its log entry in a batch of its own.
   static void write(store& s, uint64_t first, uint64_t last) {
     for (auto i = first; i <= last; ++i) {
@@ -114,9 +107,9 @@ protected:
     EXPECT_EQ(clocks.empty() ? 0 : clocks[0].second.base(7), count);
     return count;
   }
-  static void expect_refused(const std::string& path, const std::string& because, const std::string& boot = "boot 1") {
+  static void expect_refused(const std::string& path, const std::string& because) {
     for (auto create : {false, true}) {
-      auto result = open(path, create, boot);
+      auto result = open(path, create);
       EXPECT_EQ(result.opened, nullptr);
       EXPECT_NE(result.what.error.find(path), std::string::npos) << result.what.error;
       EXPECT_NE(result.what.error.find(because), std::string::npos) << result.what.error;
@@ -188,7 +181,6 @@ TEST_F(RocksdbDamage, AMissingWriteAheadLogIsRefused) {
   auto path = crashed(10, 10);
   fs::remove(newest(path, ".log"));
   expect_refused(path, "*.log");
-  expect_refused(path, "*.log", "boot 2");
 }
 
 TEST_F(RocksdbDamage, AMissingOrDamagedSyncedMarkIsRefused) {
@@ -346,25 +338,23 @@ TEST_F(RocksdbDamage, NoFlippedByteInTheSyncedPartOfTheWriteAheadLogIsAccepted) 
   auto original = directory_ / "original";
   auto size = synced_bytes_;
   ASSERT_GT(size, 40000U);
-  for (const auto* boot : {"boot 1", "boot 2"})
-    for (size_t position = 0; position < size; position += size / 40) {
-      auto path = copy(original);
-      flip(newest(path, ".log"), position);
-      expect_refused(path, "write", boot);
-    }
+  for (size_t position = 0; position < size; position += size / 40) {
+    auto path = copy(original);
+    flip(newest(path, ".log"), position);
+    expect_refused(path, "write");
+  }
 }
 
 TEST_F(RocksdbDamage, AZeroedStretchInTheSyncedPartOfTheWriteAheadLogIsRefused) {
   crashed(600, 600);
-  for (const auto* boot : {"boot 1", "boot 2"})
-    for (size_t begin : {0, 4096, 32768, 65536}) {
-      auto path = copy(directory_ / "original");
-      auto log = newest(path, ".log");
-      auto bytes = read(log);
-      std::fill_n(bytes.begin() + static_cast<std::ptrdiff_t>(begin), 4096, '\0');
-      overwrite(log, bytes);
-      expect_refused(path, "write", boot);
-    }
+  for (size_t begin : {0, 4096, 32768, 65536}) {
+    auto path = copy(directory_ / "original");
+    auto log = newest(path, ".log");
+    auto bytes = read(log);
+    std::fill_n(bytes.begin() + static_cast<std::ptrdiff_t>(begin), 4096, '\0');
+    overwrite(log, bytes);
+    expect_refused(path, "write");
+  }
 }
 
 TEST_F(RocksdbDamage, AWriteAheadLogCutBehindTheLastSyncGivesAWholePrefix) {
@@ -372,16 +362,14 @@ TEST_F(RocksdbDamage, AWriteAheadLogCutBehindTheLastSyncGivesAWholePrefix) {
   auto size = fs::file_size(newest(directory_ / "original", ".log"));
   uint64_t least = 40, most = 0;
   for (auto length = synced_bytes_; length <= size; length += 113) {
-    for (const auto* boot : {"boot 1", "boot 2"}) {
-      auto path = copy(directory_ / "original");
-      fs::resize_file(newest(path, ".log"), length);
-      auto result = open(path, false, boot);
-      ASSERT_NE(result.opened, nullptr) << length << ": " << result.what.error;
-      auto count = prefix(*result.opened);
-      EXPECT_GE(count, 20U);
-      least = std::min(least, count);
-      most = std::max(most, count);
-    }
+    auto path = copy(directory_ / "original");
+    fs::resize_file(newest(path, ".log"), length);
+    auto result = open(path);
+    ASSERT_NE(result.opened, nullptr) << length << ": " << result.what.error;
+    auto count = prefix(*result.opened);
+    EXPECT_GE(count, 20U);
+    least = std::min(least, count);
+    most = std::max(most, count);
   }
   EXPECT_EQ(least, 20U);
   EXPECT_GE(most, 39U);
@@ -393,27 +381,22 @@ TEST_F(RocksdbDamage, TheFirstWriteAfterAStartMayBeTorn) {
   ASSERT_EQ(opened.what.error, "");
   auto before = fs::file_size(newest(path, ".log"));
   write(*opened.opened, 11, 11);
-  for (const auto* boot : {"boot 1", "boot 2"}) {
-    auto torn = directory_ / "torn";
-    fs::remove_all(torn);
-    fs::copy(path, torn, fs::copy_options::recursive);
-    fs::resize_file(newest(torn, ".log"), before + 20);
-    auto again = open(torn, false, boot);
-    ASSERT_EQ(again.what.error, "") << boot;
-    EXPECT_EQ(prefix(*again.opened), 10U) << boot;
-  }
+  auto torn = directory_ / "torn";
+  fs::remove_all(torn);
+  fs::copy(path, torn, fs::copy_options::recursive);
+  fs::resize_file(newest(torn, ".log"), before + 20);
+  auto again = open(torn);
+  ASSERT_EQ(again.what.error, "");
+  EXPECT_EQ(prefix(*again.opened), 10U);
 }
 
 TEST_F(RocksdbDamage, TheFirstWriteAfterAFlushMayBeTorn) {
-  for (const auto* boot : {"boot 1", "boot 2"}) {
-    auto path = crashed(10, 10);
-    change(path,
-           [](rocksdb::DB& db, const auto&) { return db.Put({}, "key", std::string(100, 'v')); }); // Flushes first.
-    fs::resize_file(newest(path, ".log"), 20);
-    auto again = open(path, false, boot);
-    ASSERT_EQ(again.what.error, "") << boot;
-    EXPECT_EQ(prefix(*again.opened), 10U) << boot;
-  }
+  auto path = crashed(10, 10);
+  change(path, [](rocksdb::DB& db, const auto&) { return db.Put({}, "key", std::string(100, 'v')); }); // Flushes first.
+  fs::resize_file(newest(path, ".log"), 20);
+  auto again = open(path);
+  ASSERT_EQ(again.what.error, "");
+  EXPECT_EQ(prefix(*again.opened), 10U);
 }
 
 TEST_F(RocksdbDamage, AWriteAheadLogCutBeforeTheLastSyncIsRefusedForGood) {
@@ -429,7 +412,7 @@ TEST_F(RocksdbDamage, AWriteAheadLogCutBeforeTheLastSyncIsRefusedForGood) {
 /// RocksDB alone replays the second log after a first that ends too early, if only it ends between two records.
 TEST_F(RocksdbDamage, AnOlderWriteAheadLogCutBetweenTwoRecordsIsRefused) {
   auto path = directory_ / "original";
-  auto small = options("boot 1");
+  rocksdb_options small;
   small.memtable_bytes = 64 << 10; // `data` is flushed, and the next log begun, while `log` still needs the first.
   auto opened = open_rocksdb(path, small, true);
   ASSERT_NE(opened.opened, nullptr) << opened.what.error;
@@ -444,16 +427,15 @@ TEST_F(RocksdbDamage, AnOlderWriteAheadLogCutBetweenTwoRecordsIsRefused) {
   ASSERT_TRUE(opened.opened->sync().ok());
   opened.opened.reset(); // Waits for the flush; what it leaves is what a crash would leave.
   ASSERT_GT(ends.size(), 10U);
-  for (const auto* boot : {"boot 1", "boot 2"})
-    for (auto end : {ends[0], ends[ends.size() / 2], ends[ends.size() - 5]}) {
-      auto crashed = copy(path);
-      ASSERT_EQ(files(crashed, ".log").size(), 2U);
-      fs::resize_file(files(crashed, ".log").front(), end);
-      expect_refused(crashed, "cannot be read beyond write", boot);
-    }
+  for (auto end : {ends[0], ends[ends.size() / 2], ends[ends.size() - 5]}) {
+    auto crashed = copy(path);
+    ASSERT_EQ(files(crashed, ".log").size(), 2U);
+    fs::resize_file(files(crashed, ".log").front(), end);
+    expect_refused(crashed, "cannot be read beyond write");
+  }
 }
 
-TEST_F(RocksdbDamage, GarbageBehindTheLastSyncIsDroppedAfterARebootOnly) {
+TEST_F(RocksdbDamage, GarbageBehindTheLastSyncIsDropped) {
   crashed(200, 300);
   auto garble = [&](bool zero) {
     auto path = copy(directory_ / "original");
@@ -466,10 +448,7 @@ TEST_F(RocksdbDamage, GarbageBehindTheLastSyncIsDroppedAfterARebootOnly) {
   };
   for (auto zero : {false, true}) {
     auto path = garble(zero);
-    // The same boot: the kernel wrote all it was given. Bytes in the middle do not change by themselves.
-    EXPECT_EQ(open(path).opened, nullptr);
-    path = garble(zero);
-    auto result = open(path, false, "boot 2");
+    auto result = open(path);
     ASSERT_NE(result.opened, nullptr) << result.what.error;
     auto count = prefix(*result.opened);
     EXPECT_GE(count, 200U);
@@ -478,20 +457,10 @@ TEST_F(RocksdbDamage, GarbageBehindTheLastSyncIsDroppedAfterARebootOnly) {
     write(*result.opened, count + 1, count + 5);
     ASSERT_TRUE(result.opened->sync().ok());
     result.opened.reset();
-    result = open(path, false, "boot 2");
+    result = open(path);
     ASSERT_NE(result.opened, nullptr) << result.what.error;
     EXPECT_EQ(prefix(*result.opened), count + 5);
   }
-}
-
-TEST_F(RocksdbDamage, AMachineWithoutBootIdCountsEveryStartAsAReboot) {
-  crashed(20, 40);
-  auto path = copy(directory_ / "original");
-  auto log = newest(path, ".log");
-  flip(log, synced_bytes_ + 500);
-  auto result = open(path, false, "");
-  ASSERT_NE(result.opened, nullptr) << result.what.error;
-  EXPECT_GE(prefix(*result.opened), 20U);
 }
 
 } // namespace

@@ -88,7 +88,6 @@ TEST_F(RocksdbOpen, BlamesNoOtherProcessForAPathWithTheWordLock) {
 
 TEST_F(RocksdbOpen, TellsTheOwnerOfTheLogWhatACrashHasCost) {
   rocksdb_options options;
-  options.boot_id = "boot 1";
   auto crashed = directory_ / "crashed";
   {
     auto running = open_rocksdb(path_, options, false);
@@ -107,7 +106,7 @@ TEST_F(RocksdbOpen, TellsTheOwnerOfTheLogWhatACrashHasCost) {
   auto opened = open_rocksdb(crashed, options, false);
   ASSERT_NE(opened.opened, nullptr) << opened.what.error;
   ASSERT_EQ(warnings.size(), 1U);
-  EXPECT_NE(warnings[0].find("the process died were incomplete"), std::string::npos) << warnings[0];
+  EXPECT_NE(warnings[0].find("the crash were incomplete"), std::string::npos) << warnings[0];
 }
 
 } // namespace
