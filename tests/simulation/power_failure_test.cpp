@@ -44,6 +44,13 @@ TEST_F(StrongPowerFailure, AnOwnerThatNeverStoppedKeepsItsWrites) {
   EXPECT_EQ(w.reply_to(first, {"SET", "lock", "next"}), "OK");
 }
 
+TEST_F(StrongPowerFailure, OwnersWhoseVolumesWereMountedAgainRollNobodyBack) {
+  w.remount(primary, 0);
+  w.remount(first, 0);
+  start({primary, first});
+  EXPECT_EQ(w.reply_to(first, {"GET", "lock"}), "mine");
+}
+
 TEST_F(StrongPowerFailure, ACopyIsStillDoubtedAfterAnotherRestart) {
   w.crash_machine(primary, 0);
   w.crash_machine(first, 0);

@@ -111,6 +111,19 @@ TEST_F(World, ANodeKeepsItsReplicaIdAfterAProcessCrashAndAfterAnOrderlyStopButNo
   EXPECT_EQ(ids_of(0), 2U);
 }
 
+TEST_F(World, ARemountChangesTheReplicaIdOnlyIfItLosesWrites) {
+  for (auto loses : {false, true}) {
+    w.slow_disk(0, milliseconds{60'000});
+    ASSERT_EQ(put(0, "before"), errc::ok);
+    w.remount(0, loses ? 0 : w.unsynced_batches(0));
+    w.slow_disk(0, milliseconds{0});
+    w.start(0);
+    run(seconds{3});
+    ASSERT_EQ(put(0, "after"), errc::ok);
+    EXPECT_EQ(ids_of(0), loses ? 2U : 1U);
+  }
+}
+
 TEST_F(World, AMachineCrashKeepsAPrefixOfWhatWasNotSynced) {
   w.slow_disk(0, milliseconds{60'000}); // The background sync does not come in time.
   for (const auto* key : {"a", "b", "c", "d"})

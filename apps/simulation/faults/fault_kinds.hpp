@@ -25,7 +25,7 @@ public:
   size_t down() const; ///< Members that do not run.
 
   void crash_process(size_t n);
-  /// Any prefix of what was not synced may survive.
+  /// The machine crashes, or only its volume does. Any prefix of what was not synced may survive.
   void crash_machine(size_t n);
   void lose_disk(size_t n);
   void pause(size_t n, sim_time duration);

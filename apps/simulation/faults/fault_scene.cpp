@@ -70,7 +70,8 @@ void fault_scene::crash_machine(size_t n) {
   if (!w.stopped_cleanly(n))
     log.losses.push_back({n, w.now(), false, w.running(n) ? w.now() : seen_running_[n]});
   end_pause(n);
-  w.crash_machine(n, random.one_in(2) ? 0 : random.below(w.unsynced_batches(n) + 1));
+  auto kept = random.one_in(2) ? 0 : random.below(w.unsynced_batches(n) + 1);
+  random.one_in(3) ? w.remount(n, kept) : w.crash_machine(n, kept);
 }
 
 void fault_scene::lose_disk(size_t n) {

@@ -18,6 +18,16 @@ void world::crash_machine(size_t node, size_t kept) {
   storage::crash_machine(*x.disk, kept);
 }
 
+void world::remount(size_t node, size_t kept) {
+  auto& x = impl_->nodes[node];
+  impl_->die(node);
+  x.new_id_due |=
+      kept < unsynced_batches(node) && !x.stopped_cleanly && !protocol::planted(protocol::bug::replica_id_reused);
+  impl_->note(fmt::format("{}'s volume is mounted again; {} of {} batches that were not synced survive",
+                          impl_->name(node), kept, unsynced_batches(node)));
+  storage::crash_machine(*x.disk, kept);
+}
+
 size_t world::unsynced_batches(size_t node) const { return storage::unsynced_batches(*impl_->nodes[node].disk); }
 
 void world::lose_disk(size_t node) {

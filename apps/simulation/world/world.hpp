@@ -151,6 +151,9 @@ public:
   /// The machine dies: of the batches that were not synced only the first `kept` survive, and an unclean start after a
   /// reboot takes a new replica id.
   void crash_machine(size_t node, size_t kept);
+  /// The volume fails and is mounted again without a reboot. It loses as much as in crash_machine(), and the node takes
+  /// a new replica id only if its witness shows a loss (storage/write_witness.hpp).
+  void remount(size_t node, size_t kept);
   size_t unsynced_batches(size_t node) const;
   /// Has it ended in good order, so that a crash of its machine takes nothing from it?
   bool stopped_cleanly(size_t node) const;
