@@ -16,12 +16,13 @@ void held_writes::on_ring() {
 }
 
 void held_writes::on_liveness(node_id peer, bool is_up) {
-  if (rules_.on_liveness(peer, is_up))
+  if (rules_.on_liveness(peer, is_up, ctx_.planner->ask()))
     discard();
   decide();
 }
 
 void held_writes::on_state(const sync_state& x, const protocol::site_note& note) {
+  rules_.on_round(x.from, x.answers);
   rules_.on_note(x.from, note);
   if (rules_.holds(x.from) && x.answers != 0) {
     protocol::hold_back::clocks theirs;

@@ -247,6 +247,26 @@ TEST(CausalOutages, ASiteServesItsSessionsHoweverBrieflyTheLinkReturns) {
   }
 }
 
+TEST(CausalOutages, WritesCrossALinkThatIsTooSlowForRequests) {
+  auto o = two_sites::with_zones(conflict_rule::lww);
+  o.cluster.nodes.pop_back(); // The east is a majority, and finds the west too slow.
+  outage_world w{std::move(o)};
+  for (size_t east = 0; east < 3; ++east)
+    for (size_t west = 3; west < 5; ++west) {
+      w.slow_link(east, west, std::chrono::milliseconds{450});
+      w.slow_link(west, east, std::chrono::milliseconds{450});
+    }
+  session in_east, in_west;
+  for (int i = 0; i < 100; ++i) {
+    EXPECT_EQ(w.put(in_east, 0, "east" + std::to_string(i)), errc::ok);
+    EXPECT_EQ(w.put(in_west, 4, "west" + std::to_string(i)), errc::ok);
+    w.run(std::chrono::milliseconds{250});
+  }
+  session east_reader, west_reader;
+  EXPECT_EQ(w.get(east_reader, 0, "west70"), errc::ok);
+  EXPECT_EQ(w.get(west_reader, 4, "east70"), errc::ok);
+}
+
 TEST(CausalOutages, SitesThatHoldEachOtherBackFetchFromEverySource) {
   auto o = outage_world::with(conflict_rule::lww, false);
   for (auto& node : o.cluster.nodes)

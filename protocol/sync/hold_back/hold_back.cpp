@@ -57,18 +57,32 @@ bool hold_back::on_ring(ring_ptr ring) {
   auto before = std::exchange(ring_, std::move(ring));
   if (ring_->has_placement_of(*before))
     return false;
+  for (auto x = down_.begin(); x != down_.end();)
+    x = ring_->find(x->first) == nullptr ? down_.erase(x) : std::next(x);
   update_members();
   forget_writes(); // Replicas would refuse some of them as stale.
   return true;
 }
 
-bool hold_back::on_liveness(node_id peer, bool is_up) {
+bool hold_back::on_liveness(node_id peer, bool is_up, uint64_t asked) {
+  if (is_up)
+    down_.erase(peer);
+  else
+    down_[peer] = asked;
   if (is_up ? !peers_.try_emplace(peer).second : peers_.erase(peer) == 0)
     return false;
   update_members();
   auto has_lost_source = !is_up && holds(peer);
   has_lost_source ? forget_writes() : forget_reports();
   return has_lost_source;
+}
+
+/// Older rounds prove nothing, because a link delivers them when it recovers from a cut.
+void hold_back::on_round(node_id peer, uint64_t answers) {
+  if (auto down = down_.find(peer); down == down_.end() || answers <= down->second || !peers_.try_emplace(peer).second)
+    return;
+  update_members();
+  forget_reports();
 }
 
 void hold_back::on_note(node_id peer, const site_note& note) {
@@ -113,14 +127,17 @@ dot_clock hold_back::with_deltas(vnode_id vnode, dot_clock clock) const {
 }
 
 /// A page can bring values that are newer than any report. Only a report that needs no further page shows that the
-/// deltas continue the pages without a gap.
+/// deltas continue the pages without a gap. A peer that is too slow for requests sends no deltas, so its pages suffice.
 void hold_back::compare(const clocks& applied) {
-  auto is_covered = [&](const report& r) {
-    return r.time >= summary_time_ && std::all_of(r.unfetched.begin(), r.unfetched.end(), [&](const auto& x) {
-             return joined_with_entry(applied, x.first, with_deltas(x.first, {})).covers(x.second);
-           });
-  };
   auto is_level = [&](const auto& peer) {
+    auto sends_deltas = down_.count(peer.first) == 0;
+    auto has_all = [&](const auto& x) {
+      auto held = with_deltas(x.first, sends_deltas ? dot_clock{} : with_pages(x.first, {}));
+      return joined_with_entry(applied, x.first, std::move(held)).covers(x.second);
+    };
+    auto is_covered = [&](const report& r) {
+      return r.time >= summary_time_ && std::all_of(r.unfetched.begin(), r.unfetched.end(), has_all);
+    };
     auto kept = reports_.find(peer.first);
     return !holds(peer.first) ||
            (kept != reports_.end() && std::any_of(kept->second.begin(), kept->second.end(), is_covered));

@@ -86,6 +86,19 @@ TEST_F(HoldBack, StartsAgainAfterASecondCut) {
   EXPECT_TRUE(rules.is_cut_off().value());
 }
 
+TEST_F(HoldBack, EndsForAZoneThatIsTooSlowForRequestsButStillAnswersRounds) {
+  rules.on_liveness(remote, false, 10);
+  rules.on_round(remote, 10);
+  EXPECT_FALSE(rules.is_gathering()) << "that round may be from before a cut";
+  rules.on_round(remote, 11);
+  rules.on_note(remote, {rules.note().up, {}, false, 100});
+  EXPECT_EQ(after_report(100, 5), verdict::keep);
+  rules.add_page(here, up_to(5), 1);
+  EXPECT_EQ(after_report(101, 9), verdict::apply) << "no deltas will come";
+  rules.on_liveness(remote, false, 20);
+  EXPECT_TRUE(rules.holds(remote));
+}
+
 TEST_F(HoldBack, NeedsCopiesInEachZone) {
   EXPECT_TRUE(rules.on_ring(two_zones(0)));
   EXPECT_FALSE(rules.holds(remote));
