@@ -34,6 +34,8 @@ uint64_t origin_of(const config::cluster_config& config, protocol::ring first) {
 
 constexpr const char* origin_name = "origin";
 constexpr const char* left_name = "left";
+/// Its value. Releases up to 0.5.0 wrote "1" and never cleared it, so that counts only beside a ring without the node.
+constexpr const char* told_of_removal = "told";
 
 std::string encode_origin(uint64_t origin) {
   std::string bytes;
@@ -87,6 +89,21 @@ ring_result with_origin(storage::store& store, const config::cluster_config& con
   return written.ok() ? result : ring_result{nullptr, written.error};
 }
 
+storage::status save_ring(storage::store& store, const protocol::ring& ring) {
+  if (ring.epoch == 1) { // What the cluster began with; nothing was agreed on yet.
+    auto first = ring;
+    first.origin = 0;
+    std::vector<std::pair<std::string, std::string>> values{{"ring", protocol::encode_ring(first)}};
+    if (ring.origin != 0) // Releases before message version 14 do not tell it.
+      values.emplace_back(origin_name, encode_origin(ring.origin));
+    return save_meta(store, values);
+  }
+  auto record = protocol::agreement_record::first(protocol::encode_ring(ring));
+  record.number = ring.epoch;
+  record.cast.number = ring.epoch + 1;
+  return save_ring_record(store, protocol::encode(record));
+}
+
 } // namespace
 
 ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config, uint64_t new_origin) {
@@ -130,18 +147,10 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
 }
 
 std::string adopt_ring(storage::store& store, const protocol::ring& ring) {
-  if (ring.epoch == 1) { // What the cluster began with; nothing was agreed on yet.
-    auto first = ring;
-    first.origin = 0;
-    std::vector<std::pair<std::string, std::string>> values{{"ring", protocol::encode_ring(first)}};
-    if (ring.origin != 0) // Releases before message version 14 do not tell it.
-      values.emplace_back(origin_name, encode_origin(ring.origin));
-    return save_meta(store, values).error;
-  }
-  auto record = protocol::agreement_record::first(protocol::encode_ring(ring));
-  record.number = ring.epoch;
-  record.cast.number = ring.epoch + 1;
-  return save_ring_record(store, protocol::encode(record)).error;
+  if (auto saved = save_ring(store, ring); !saved.ok())
+    return saved.error;
+  auto left = store.get_meta(left_name);
+  return left.object ? save_meta(store, {{left_name, ""}}).error : left.what.error;
 }
 
 std::string make_own_cluster(storage::store& store, const config::cluster_config& config,
@@ -179,14 +188,17 @@ std::string make_own_cluster(storage::store& store, const config::cluster_config
 }
 
 bool has_left(const storage::store& store, const protocol::ring& ring, const std::string& name, uint64_t directory) {
+  auto left = store.get_meta(left_name).object.value_or("");
+  if (left == told_of_removal)
+    return true;
   auto in_use = ring.find(name) != nullptr; // By this node, or by another one.
   const auto& all = ring.removed;
   if (std::none_of(all.begin(), all.end(), [&](const auto& m) { return m.name == name && m.directory == directory; }))
     return !in_use;
-  return in_use || ring.find_removed(name)->directory != directory || store.get_meta(left_name).object.has_value();
+  return in_use || ring.find_removed(name)->directory != directory || !left.empty();
 }
 
-storage::status note_left(storage::store& store) { return save_meta(store, {{left_name, "1"}}); }
+storage::status note_left(storage::store& store) { return save_meta(store, {{left_name, told_of_removal}}); }
 
 uint64_t fingerprint_with(const node_env& env, const std::vector<config::bucket_config>& buckets) {
   auto config = env.config;

@@ -23,7 +23,7 @@ struct ring_result {
 /// @param new_origin of a cluster that is founded now; 0: derived from `config`, so that all its founders agree.
 ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config, uint64_t new_origin = 0);
 
-/// Puts the ring that a new node was told of into its store: it begins with that.
+/// Puts the ring that a new node was told of into its store: it begins with that, and forgets an earlier removal.
 /// @returns an error, or nothing.
 std::string adopt_ring(storage::store& store, const protocol::ring& ring);
 
@@ -37,7 +37,8 @@ std::string make_own_cluster(storage::store& store, const config::cluster_config
 /// told that enough others know (note_left), it may be the only one that does: it has to start again, to tell them.
 /// @param directory not 0.
 bool has_left(const storage::store& store, const protocol::ring& ring, const std::string& name, uint64_t directory);
-/// On disk when it returns.
+/// Records that a member has refused this node as removed. The stored ring may be older, and still name it. On disk
+/// when it returns.
 storage::status note_left(storage::store& store);
 
 /// Fills an env for node `name` of `config`, a member or one that was removed. The caller adds time, log and

@@ -90,7 +90,7 @@ int run_on_store(const config::cluster_config& file, const config::cluster_confi
     return ring.misconfigured ? node_misconfigured : code;
   }
   if (has_left(*store, *ring.ring, me.name, own.id)) {
-    log->critical("{}", former_member_text(config, me, ring.ring->epoch));
+    log->critical("{}", former_member_text(config, me, *ring.ring));
     return node_misconfigured;
   }
   if (self.hooks == nullptr)

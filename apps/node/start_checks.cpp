@@ -112,7 +112,7 @@ std::string check_stored_ring(const config::cluster_config& config, const config
   if (!ring.ring)
     return ring.error;
   if (has_left(store, *ring.ring, me.name, own.id))
-    return former_member_text(config, me, ring.ring->epoch);
+    return former_member_text(config, me, *ring.ring);
   return hooks != nullptr ? objection_of(*hooks, *ring.ring) : "";
 }
 
@@ -171,10 +171,15 @@ std::vector<config::problem> check_start_and_data(config::cluster_config file, c
   return problems;
 }
 
-std::string former_member_text(const config::cluster_config& config, const config::node_config& me, uint64_t epoch) {
-  return fmt::format("{} is no member of cluster {} any more, as of epoch {}: to let it in again, give it an empty "
-                     "data_dir (now {}) and start it with --join",
-                     me.name, config.cluster, epoch, me.data_dir);
+std::string former_member_text(const config::cluster_config& config, const config::node_config& me,
+                               const protocol::ring& stored) {
+  const auto* named = stored.find(me.name);
+  auto is_unaware = named != nullptr && named->fenced == 0 && stored.find_removed(me.name) == nullptr;
+  return fmt::format("{} is no member of cluster {} any more, {} epoch {}: to let it in again, give it an empty "
+                     "data_dir (now {}) and start it with --join{}",
+                     me.name, config.cluster, is_unaware ? "because it was removed after" : "as of", stored.epoch,
+                     me.data_dir,
+                     is_unaware ? ". To read its data first, make it a cluster of its own (crema detach --help)" : "");
 }
 
 } // namespace crema

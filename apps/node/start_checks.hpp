@@ -2,6 +2,7 @@
 #pragma once
 
 #include "config/cluster_config.hpp"
+#include "protocol/ring/ring.hpp"
 #include "storage/data_directory.hpp"
 
 #include <string>
@@ -31,6 +32,7 @@ std::vector<config::problem> check_start_and_data(config::cluster_config file, c
                                                   node_hooks* hooks = nullptr);
 
 /// The reason why a node that has left cannot start.
-std::string former_member_text(const config::cluster_config& config, const config::node_config& me, uint64_t epoch);
+std::string former_member_text(const config::cluster_config& config, const config::node_config& me,
+                               const protocol::ring& stored);
 
 } // namespace crema

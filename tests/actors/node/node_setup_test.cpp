@@ -151,9 +151,25 @@ TEST(NodeSetup, WhoWasRemovedStartsAgainUntilItWasToldThatEnoughOthersKnow) {
   EXPECT_EQ(make_env(grouped({{"n3", ""}}, 1), "n3", std::make_shared<protocol::ring>(ring))->self, node_id{8});
   ASSERT_TRUE(note_left(*store).ok());
   EXPECT_TRUE(has_left(*store, ring, "n3", 33));
+  ASSERT_EQ(adopt_ring(*store, ring), "");
   ring.removed.push_back({node_id{9}, "n1", 11});
   EXPECT_TRUE(has_left(*store, ring, "n1", 11)) << "another one has its name";
   EXPECT_FALSE(has_left(*store, ring, "n1", 12));
+}
+
+TEST(NodeSetup, ANodeRemembersARemovalThatItsRingLacksUntilItIsDetached) {
+  auto config = grouped({{"n1", ""}, {"n2", ""}}, 2);
+  auto store = storage::open_memory(storage::make_memory_disk());
+  auto ring = load_or_claim_ring(*store, config).ring;
+  ASSERT_TRUE(note_left(*store).ok());
+  EXPECT_TRUE(has_left(*store, *ring, "n1", 11));
+  config.cluster = "rescue";
+  ASSERT_EQ(make_own_cluster(*store, config, "test"), "");
+  EXPECT_FALSE(has_left(*store, *ring, "n1", 11));
+  auto batch = store->make_batch();
+  batch->put_meta("left", "1");
+  ASSERT_TRUE(store->write(*batch).ok());
+  EXPECT_FALSE(has_left(*store, *ring, "n1", 11)) << "an older release has detached it, and kept its mark";
 }
 
 } // namespace crema::test::node_setup_test
