@@ -7,6 +7,11 @@
 
 namespace crema {
 
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, vnode_id& x) {
+  return f(caf::meta::type_name("crema::vnode_id"), x.bucket, x.partition);
+}
+
 namespace protocol {
 
 template <class Inspector>
@@ -32,7 +37,9 @@ struct sizes_reply {
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, sizes_reply& x) {
-    return inspect_versioned(f, "crema::sizes_reply", x.version, x.report.vnodes, x.report.requests_per_second);
+    return inspect_versioned(f, "crema::sizes_reply", x.version, x.report.vnodes, x.report.requests_per_second,
+                             since(first_with_confirmed_copies, x.version, x.report.complete),
+                             since(first_with_confirmed_copies, x.version, x.report.epoch_voted));
   }
 };
 

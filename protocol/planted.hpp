@@ -132,6 +132,8 @@ namespace crema::protocol {
   BUG(copies_never_vote) \
   BUG(orphans_wait) \
   BUG(lost_writes_hidden) \
+  BUG(forced_plan_trusts_its_ring) \
+  BUG(plan_trusts_survivors) \
   BUG(overwrite_leaks_pages) \
   BUG(catch_up_skips_purge) \
   BUG(expiry_not_counted) \

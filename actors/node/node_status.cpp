@@ -11,6 +11,7 @@
 #include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/sizes/uneven_load.hpp"
+#include "protocol/topology/change_wait.hpp"
 #include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
@@ -49,17 +50,16 @@ std::function<bool(node_id)> who_takes_requests(const node_state& st) {
   };
 }
 
-/// Why a change or a failover cannot proceed because members are down; empty: that is not the case.
-std::string blocked_by_absence(const node_state& st) {
+/// Why a change or a failover cannot proceed; empty: that is not the case. @param stall from cure_of_stall().
+std::string cause_of_block(const node_state& st, const std::string& stall) {
   if (!st.facts.avoided_by.empty())
     return {}; // The others are a majority, so an operator must not force anything.
   const auto& ring = *st.ring;
   auto is_up = who_takes_requests(st);
-  auto changes = ring.joint() || !ring.former.empty();
+  auto changes = ring.joint() || protocol::is_settling(ring);
   if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty() && (changes || !ring.roles.empty()))
     return "changes and failovers wait for " + cure;
-  auto cure = protocol::cure_of_stalled_change(ring, is_up);
-  return cure.empty() ? "" : "the change waits for " + cure;
+  return stall.empty() ? "" : "the change waits for " + stall;
 }
 
 /// Of each strong bucket what is not as it should be, as this node sees it.
@@ -353,7 +353,7 @@ nlohmann::json stop_check_json(const node_state& st, const protocol::backlog_rep
   for (const auto& [node, peer] : st.peers)
     if (peer.up)
       epochs[node] = peer.epoch;
-  auto found = protocol::check_stop(*st.ring, st.facts, st.condition, epochs, backlog);
+  auto found = protocol::check_stop(*st.ring, st.facts, st.condition, epochs, backlog, st.env->shared->disks);
   return {{"node", found.node}, {"cluster", found.cluster}, {"warning", found.warning}};
 }
 
@@ -377,6 +377,39 @@ struct gathering {
 
 } // namespace
 
+std::string cure_of_stall(const node_state& st) {
+  const auto& ring = *st.ring;
+  if (!st.facts.avoided_by.empty() || !(ring.joint() || protocol::is_settling(ring) || ring.sharding))
+    return {};
+  auto is_up = who_takes_requests(st);
+  if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty())
+    return cure;
+  const auto& leases = st.env->shared->leases;
+  protocol::hindered_members hindered{{}, st.facts.exhausted, {}};
+  for (const auto& m : ring.members)
+    if (!is_up(m.id) || !st.facts.fault_of(m.id).empty())
+      hindered.absent.insert(m.id);
+    else if (leases.sync_times_of(m.id).held.count() > 0 ||
+             (m.id != st.env->self && leases.pace_of(m.id).peer >= protocol::peer_pace::slow))
+      hindered.slow.insert(m.id);
+  if (hindered.absent.empty() && hindered.without_room.empty() && hindered.slow.empty())
+    return {};
+  std::vector<std::string> down, cures;
+  for (auto node : protocol::members_stalling_jobs(ring, {st.env->shared->condition.get().progress, {}}, hindered)) {
+    const auto& name = ring.find(node)->name;
+    if (!is_up(node))
+      down.push_back(name);
+    else if (auto fault = st.facts.fault_of(node); !fault.empty())
+      cures.push_back(fmt::format("{} to recover or to be replaced ({})", name, fault));
+    else
+      cures.push_back(hindered.without_room.count(node) > 0 ? "free space on the disk of " + name
+                                                            : obstacle_of(st, node));
+  }
+  if (!down.empty())
+    cures.insert(cures.begin(), protocol::start_or_remove(ring, down));
+  return joined(cures, "; ");
+}
+
 void on_status(node_self self, const status_query& query) {
   auto& st = self->state;
   auto all = std::make_shared<gathering>();
@@ -390,11 +423,12 @@ void on_status(node_self self, const status_query& query) {
     all->status["strong"] = std::move(strong);
   if (auto cause = protocol::cause_of_outage(*st.ring, st.facts); !cause.empty())
     all->status["cause"] = with_rejections(st, std::move(cause));
-  if (auto why = blocked_by_absence(st); !why.empty())
+  auto stall = cure_of_stall(st);
+  if (auto why = cause_of_block(st, stall); !why.empty())
     all->status["blocked"] = with_rejections(st, std::move(why));
   if (protocol::is_served(*st.ring))
     all->status["safety"] = with_rejections(
-        st, protocol::safety_of(*st.ring, who_takes_requests(st), st.env->shared->condition.get().directories));
+        st, protocol::safety_of(*st.ring, who_takes_requests(st), st.env->shared->condition.get().directories, stall));
   add_slow_members(st, all->status, all->sums);
   add_disks(st, all->status, all->sums);
   add_tombstones(st.tombstones, all->status, all->sums);

@@ -136,6 +136,8 @@ void check_vitals(node_self self) {
     probe_disk(st, now);
   ask_lanes(self, now);
   steer_sentinel_master(self);
+  if (auto stall = cure_of_stall(st); stall != board.stall)
+    st.env->shared.write().condition.change([&stall](auto& x) { x.stall = std::move(stall); });
   if (fault.why.empty()) { // The log may be on a disk that hangs.
     check_budgets(st, now);
     check_tombstones(self);

@@ -43,6 +43,9 @@ bool shard::owes_answers() const {
 protocol::size_report shard::sizes() const {
   protocol::size_report report;
   tell_partitions([&report](const own_partitions& x) { x.add_sizes(report); });
+  for (const auto& [id, at] : vnodes_.all())
+    if (at.role == protocol::vnode_role::owner && at.state == protocol::vnode_state::complete)
+      report.complete.push_back(id);
   return report;
 }
 

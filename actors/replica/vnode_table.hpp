@@ -46,6 +46,7 @@ public:
   bool has_partition(partition_id partition) const { return partition % count_ == index_; }
 
   std::unordered_map<vnode_id, held_vnode>& all() { return vnodes_; }
+  const std::unordered_map<vnode_id, held_vnode>& all() const { return vnodes_; }
   /// Null if the vnode is not here.
   held_vnode* get(vnode_id id);
   result<held_vnode*> find(vnode_id id);

@@ -198,6 +198,13 @@ void step_if_due(ring_manager_self self) {
   propose(self, step->next, {nullptr, step->why});
 }
 
+/// The node actor knows which members are hindered, so it finds those that stall the change.
+void share_progress(ring_manager_state& st) {
+  auto progress =
+      st.ring().joint() || protocol::is_settling(st.ring()) ? st.state.progress : decltype(st.state.progress){};
+  st.env->shared.write().condition.change([&progress](auto& board) { board.progress = std::move(progress); });
+}
+
 /// How full is the disk, and how fast does the change go?
 void look_around(ring_manager_self self) {
   auto& st = self->state;
@@ -331,6 +338,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         propose_first_copysets(self);
         step_if_due(self);
         settle(self);
+        share_progress(s);
         s.candidates.answer(*s.env, s.ring(), s.now());
         s.candidates.forget_silent(s.now());
         if (s.now() - s.measured.at >= ring_manager_state::measurements::interval) {

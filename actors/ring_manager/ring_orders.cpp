@@ -4,6 +4,7 @@
 #include "base/error_words.hpp"
 #include "config/json_text.hpp"
 #include "protocol/ring/cluster_clients.hpp"
+#include "protocol/topology/change_wait.hpp"
 #include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
@@ -17,6 +18,15 @@ namespace crema {
 
 namespace {
 
+/// From the last survey, without the members that have gone down since.
+protocol::member_doubts doubts_of(const ring_manager_state& st) {
+  std::map<node_id, const protocol::size_report*> reports;
+  for (const auto& [index, report] : st.sizes->reports())
+    if (node_id node{index}; node == st.env->self || st.peers.count(node) > 0)
+      reports[node] = &report;
+  return protocol::doubts_about(st.ring(), st.state, reports);
+}
+
 protocol::planning given(const ring_manager_state& st) {
   protocol::planning result;
   result.origin = st.env->origin;
@@ -24,6 +34,7 @@ protocol::planning given(const ring_manager_state& st) {
   result.state = st.state;
   result.bytes = known_bytes(st);
   result.wants_copysets = wants_copysets(st);
+  result.doubts = doubts_of(st);
   return result;
 }
 
@@ -133,19 +144,25 @@ namespace {
 
 /// Who leaves is waited for until it has handed over what it has, and who gets something until it has that.
 void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan) {
-  for (const auto& m : plan.after.members) {
-    if (m.id == st.env->self || st.peers.count(m.id) > 0 || m.state == protocol::member_state::gone)
-      continue;
-    auto waits = st.ring().find(m.id) == nullptr && st.candidates.by_name.count(m.name) > 0;
+  protocol::hindered_members hindered;
+  for (const auto& m : plan.after.members)
+    if (auto waits = st.ring().find(m.id) == nullptr && st.candidates.by_name.count(m.name) > 0;
+        m.id != st.env->self && st.peers.count(m.id) == 0 && !waits)
+      hindered.absent.insert(m.id);
+  auto stalling = protocol::members_stalling_jobs(plan.after, {}, hindered);
+  for (auto node : hindered.absent) {
+    const auto& m = *plan.after.find(node);
     if (m.state == protocol::member_state::leaving)
       plan.warnings.push_back(fmt::format("{} cannot be reached from {}: the change is not over before it has handed "
                                           "over what it has. If it is dead for good, say so: remove {}, or replace {} "
                                           "... gone",
                                           m.name, st.env->name, m.name, m.name));
-    else if (!waits && protocol::gains_partitions(plan.after, m.id))
-      plan.warnings.push_back(fmt::format("{} cannot be reached from {}: the change is not over before it has got what "
-                                          "it is to get. Start it; if it is dead for good, say so: remove {}",
-                                          m.name, st.env->name, m.name));
+    else if (stalling.count(node) > 0)
+      plan.warnings.push_back(fmt::format(
+          "{0} cannot be reached from {1}: the change is not over before it {2}. Start it; if it is dead for good, say "
+          "so: remove {0}",
+          m.name, st.env->name,
+          protocol::gains_partitions(plan.after, node) ? "has got what it is to get" : "is back"));
   }
 }
 
@@ -242,6 +259,18 @@ std::function<void(std::string)> recording_answer(const ring_manager_state& st, 
   };
 }
 
+/// A plan outlives failovers, and they can leave the only copy of a write with a member that it removes.
+std::string new_risk_of(const ring_manager_state& st, const protocol::pending_plans::proposal& planned) {
+  auto gone = protocol::gone_members(planned.after->members);
+  if (gone == protocol::gone_members(st.ring().members))
+    return {};
+  for (const auto& name : protocol::losses_without(st.ring(), gone, doubts_of(st)).buckets)
+    if (planned.buckets_at_risk.count(name) == 0)
+      return "nothing was changed: bucket " + name +
+             " may now lose acknowledged writes, which the plan did not show (allowed: plan again)";
+  return {};
+}
+
 /// @param until a proposal that loses its epoch before this time is repeated, as long as its plan stays valid.
 void commit_plan(ring_manager_self self, topology_query query, monotonic_time until) {
   auto& st = self->state;
@@ -256,6 +285,8 @@ void commit_plan(ring_manager_self self, topology_query query, monotonic_time un
       st.orders.on_no_majority(st.now());
     return query.answer(json_text(error_json(why)));
   }
+  if (auto why = new_risk_of(st, planned); !why.empty())
+    return query.answer(json_text(error_json(why)));
   query.order.plan = planned.id;
   auto again = [&st, query, until](const protocol::agreement_outcome& x) {
     using result = protocol::agreement_outcome::result;
@@ -334,6 +365,8 @@ void on_order(ring_manager_self self, topology_query& x) {
     auto shown = to_json(st.env->shared->addresses.in(st.ring()), st.state, st.env->config, st.measured.usage, bytes,
                          st.measured.pace);
     add_sharding(shown, st.ring(), *st.sizes->known());
+    if (auto stall = st.env->shared->condition.get().stall; !stall.empty() && shown["job"].is_object())
+      shown["job"]["blocked"] = "the change waits for " + stall;
     shown["node"] = st.env->name;
     shown["cluster_clients"] =
         protocol::cluster_clients_word(protocol::has_slots_by_owner(st.ring().settings, st.env->config.slots_by_owner));

@@ -89,6 +89,7 @@ void size_survey::advance() {
     protocol::size_report whole;
     for (const auto& [source, part] : own_.reports())
       whole.add(part);
+    whole.epoch_voted = manager_.agreed->number() + (manager_.agreed->half_done() ? 1 : 0);
     for (const auto& then : std::exchange(waiting_for_own_, {}))
       then(whole);
   }

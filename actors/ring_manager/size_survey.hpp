@@ -26,6 +26,8 @@ public:
   /// True if known() is a second old at most. Otherwise a survey begins.
   bool ensure_recent();
   const std::shared_ptr<const protocol::cluster_sizes>& known() const { return known_; }
+  /// The answers behind known(), by the index of the member.
+  const std::map<uint32_t, protocol::size_report>& reports() const { return members_.reports(); }
 
   /// Measures this node alone.
   void measure(std::function<void(const protocol::size_report&)> then);

@@ -239,6 +239,7 @@ nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring
           {"added_at_least", plan.added_at_least},
           {"lost", plan.lost},
           {"at_risk", plan.at_risk},
+          {"buckets_at_risk", plan.buckets_at_risk},
           {"nodes", std::move(nodes)},
           {"warnings", plan.warnings}};
 }

@@ -6,6 +6,7 @@
 #include "protocol/health/fault_watch.hpp"
 #include "protocol/health/incidents.hpp"
 #include "protocol/health/slow_report.hpp"
+#include "protocol/topology/topology_progress.hpp"
 
 #include <map>
 #include <mutex>
@@ -17,14 +18,16 @@ namespace crema {
 class condition_board {
 public:
   struct entries {
-    protocol::own_fault fault;                 ///< From the node actor.
-    bool needs_tombstone_space = false;        ///< From the node actor, for the ring manager.
-    protocol::slow_report slow;                ///< From the gossiper.
-    std::map<node_id, uint64_t> backlog_bytes; ///< For the gossiper, which resets them.
-    std::map<node_id, uint64_t> directories;   ///< From the ring manager.
-    std::map<node_id, std::string> rejecting;  ///< From the dialers: protocol::rejections.
-    std::optional<lease_instant> probe_began;  ///< While a probe of the disk is under way.
-    std::string probe_error;                   ///< The result of the last probe.
+    protocol::own_fault fault;                           ///< From the node actor.
+    bool needs_tombstone_space = false;                  ///< From the node actor, for the ring manager.
+    protocol::slow_report slow;                          ///< From the gossiper.
+    std::map<node_id, uint64_t> backlog_bytes;           ///< For the gossiper, which resets them.
+    std::map<node_id, uint64_t> directories;             ///< From the ring manager.
+    std::map<node_id, protocol::node_progress> progress; ///< From the ring manager, while a change is under way.
+    std::string stall;                        ///< From the node actor: the cure for the members that stall a job.
+    std::map<node_id, std::string> rejecting; ///< From the dialers: protocol::rejections.
+    std::optional<lease_instant> probe_began; ///< While a probe of the disk is under way.
+    std::string probe_error;                  ///< The result of the last probe.
   };
 
   entries get() const {

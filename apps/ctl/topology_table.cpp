@@ -51,8 +51,9 @@ std::string pace_of(const json& job) {
 }
 
 std::string waiting_of(const json& job) {
-  auto why = text_in(job, "waits_for");
-  return why.empty() || why == "paused" ? "" : "waiting: " + why; // That it is paused is said elsewhere.
+  auto why = text_in(job, "waits_for"), blocked = text_in(job, "blocked");
+  auto text = why.empty() || why == "paused" ? "" : "waiting: " + why; // That it is paused is said elsewhere.
+  return blocked.empty() ? text : text + (text.empty() ? "" : "; ") + blocked;
 }
 
 /// "[######------------------]  25 %  250 of 1000 keys copied, about 1 MiB of 4 MiB"

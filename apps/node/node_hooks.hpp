@@ -35,6 +35,7 @@ public:
     std::map<node_id, uint64_t> directories;
     protocol::rejections rejecting;
     std::set<peer_call> calls; ///< Since the last view.
+    std::string stall{};       ///< The cure for the members that stall a job.
   };
 
   virtual ~node_hooks() = default;

@@ -12,6 +12,7 @@
 #include "apps/simulation/checkers/time_watch.hpp"
 #include "apps/simulation/faults/damage.hpp"
 #include "apps/simulation/faults/faults.hpp"
+#include "apps/simulation/faults/removal_drill.hpp"
 #include "apps/simulation/faults/sharded_drills.hpp"
 #include "apps/simulation/faults/switch_drill.hpp"
 #include "apps/simulation/run_settings.hpp"
@@ -150,6 +151,8 @@ public:
     if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
         options_.faults.count(fault_kind::holdup) > 0)
       run_sharded_drill(world_, options_.seed);
+    if (world_.violations().empty() && has_topology(options_))
+      run_removal_drill(world_, seeds_.split());
   }
 
   run_result result() {

@@ -1,6 +1,7 @@
 #include "protocol/health/stop_check.hpp"
 
 #include "base/text.hpp"
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -11,6 +12,14 @@ namespace crema::protocol {
 namespace {
 
 std::string catching_up_in(const member& m, const bucket& b) { return m.name + " is not in sync in bucket " + b.name; }
+
+/// A vacated member counts while it shares a partition with others, because their quorums then count on it.
+bool is_counted_on(const ring& ring, const member& m) {
+  return !m.is_vacated() || std::any_of(ring.buckets.begin(), ring.buckets.end(), [&](const bucket& b) {
+    auto used = partitions_in_use(ring, b);
+    return b.n > 1 && std::any_of(used.begin(), used.end(), [&](partition_id p) { return ring.owns(m.id, p, b.n); });
+  });
+}
 
 /// Two kinds of partitions are not this node's fault: those that it is only about to own, and those without a primary.
 std::string own_obstacle_to_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
@@ -38,7 +47,7 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
                                     const std::map<node_id, uint64_t>& epochs) {
   auto able = facts.able(ring);
   for (const auto& m : ring.members) {
-    if (m.id == facts.self || m.is_vacated())
+    if (m.id == facts.self || !is_counted_on(ring, m))
       continue;
     if (epochs.count(m.id) == 0)
       return m.name + (facts.up.count(m.id) > 0 ? " is reached only through another node" : " is down");
@@ -46,6 +55,8 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
       return m.name + " is unfit: " + fault;
     if (facts.drained.count(m.id) > 0)
       return m.name + " is drained";
+    if (facts.avoided_by.count(m.id) > 0)
+      return m.name + " finds this node too slow";
     if (able.count(m.id) == 0)
       return m.name + " has a new data directory, which is not admitted yet";
   }
@@ -54,7 +65,7 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
   if (ring.job || ring.joint() || !ring.former.empty())
     return "a change of the cluster is under way (`crema ctl jobs`)";
   for (const auto& m : ring.members)
-    if (m.id != facts.self && !m.is_vacated() && epochs.at(m.id) != ring.epoch)
+    if (m.id != facts.self && is_counted_on(ring, m) && epochs.at(m.id) != ring.epoch)
       return m.name + " and this node do not have the same ring yet";
   return {};
 }
@@ -75,12 +86,20 @@ std::string replica_obstacle_to_stop(const ring& ring, const node_facts& facts, 
   for (const auto& m : ring.members)
     if (backlog.behind.count(m.id) > 0)
       return m.name + " is catching up";
-  auto some_have_room = std::any_of(ring.members.begin(), ring.members.end(), [&facts](const member& m) {
-    return !m.is_vacated() && facts.exhausted.count(m.id) == 0;
-  });
+  return {};
+}
+
+/// Coordinators leave out the owners whose disks are full. If all are, a stop takes no writes away.
+std::string space_obstacle_to_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
+                                   const disk_view& disks) {
+  auto some_have_room = std::any_of(ring.members.begin(), ring.members.end(),
+                                    [&](const member& m) { return !disks.is_full(m.id) && is_counted_on(ring, m); });
   for (const auto& m : ring.members)
-    if (facts.exhausted.count(m.id) > 0 && !m.is_vacated() && some_have_room)
+    if (some_have_room && disks.is_full(m.id) && is_counted_on(ring, m))
       return m.name + " takes no writes, because its disk is full";
+  for (const auto& b : ring.buckets)
+    if (condition.unwritable.count(b.id) > 0)
+      return ring.find(facts.self)->name + " is at its limit for tombstones in bucket " + b.name;
   return {};
 }
 
@@ -97,15 +116,18 @@ std::string warning_of_stop(const ring& ring) {
 } // namespace
 
 stop_check check_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
-                      const std::map<node_id, uint64_t>& epochs, const backlog_report& backlog) {
+                      const std::map<node_id, uint64_t>& epochs, const backlog_report& backlog,
+                      const disk_view& disks) {
   stop_check found;
   found.node = own_obstacle_to_stop(ring, facts, condition, backlog);
-  if (const auto* me = ring.find(facts.self); me == nullptr || !me->is_vacated())
+  if (const auto* me = ring.find(facts.self); me == nullptr || is_counted_on(ring, *me))
     found.cluster = found.node;
   if (found.cluster.empty())
     found.cluster = member_obstacle_to_stop(ring, facts, epochs);
   if (found.cluster.empty())
     found.cluster = replica_obstacle_to_stop(ring, facts, backlog);
+  if (found.cluster.empty())
+    found.cluster = space_obstacle_to_stop(ring, facts, condition, disks);
   found.warning = warning_of_stop(ring);
   return found;
 }

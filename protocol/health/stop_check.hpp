@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/health/node_condition.hpp"
+#include "protocol/link/disk_level.hpp"
 #include "protocol/sync/sync_backlog.hpp"
 
 namespace crema::protocol {
@@ -16,6 +17,6 @@ struct stop_check {
 
 /// @param epochs of the peers that have a working link to this node.
 stop_check check_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
-                      const std::map<node_id, uint64_t>& epochs, const backlog_report& backlog);
+                      const std::map<node_id, uint64_t>& epochs, const backlog_report& backlog, const disk_view& disks);
 
 } // namespace crema::protocol

@@ -18,9 +18,14 @@ struct vnode_size {
 struct size_report {
   std::vector<vnode_size> vnodes;                  ///< All counted strong vnodes, and a sample of the others.
   std::map<bucket_id, double> requests_per_second; ///< The requests that the node coordinates.
+  /// For plans that give members up (topology/plan_losses.hpp): the leaderless vnodes that the node has whole, and the
+  /// newest epoch that it knows or has voted for.
+  std::vector<vnode_id> complete{};
+  uint64_t epoch_voted = 0;
 
   void add(const size_report& x) {
     vnodes.insert(vnodes.end(), x.vnodes.begin(), x.vnodes.end());
+    complete.insert(complete.end(), x.complete.begin(), x.complete.end());
     for (const auto& [bucket, rate] : x.requests_per_second)
       requests_per_second[bucket] += rate;
   }

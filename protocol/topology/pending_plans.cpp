@@ -43,7 +43,7 @@ or_refused<pending_plans::proposal> pending_plans::find(std::string_view id, mon
         "there is nothing to commit: plan first (`crema ctl plan --help`); a plan is void as soon as members "
         "or buckets change, and only the node that made it knows it"};
   meant->commit_tried = true;
-  return proposal{&meant->plan->after, meant->changes, meant->id};
+  return proposal{&meant->plan->after, meant->changes, meant->id, meant->plan->buckets_at_risk};
 }
 
 void pending_plans::on_epoch(const ring& before, const ring& now) {

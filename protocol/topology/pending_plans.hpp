@@ -29,6 +29,7 @@ public:
     ring* after; ///< Stays valid until the next change of the plans.
     std::vector<topology_change> changes;
     std::string id;
+    std::set<std::string> buckets_at_risk; ///< As the operator was shown them.
   };
   /// @param id may be empty.
   or_refused<proposal> find(std::string_view id, monotonic now);

@@ -39,7 +39,8 @@ public:
       derive_next_numbers(base);
     auto wanted = dealt(base);
     topology_plan plan;
-    find_owners(base, wanted, plan);
+    find_owners(base, wanted);
+    warn_of_lost_partitions(plan);
     lower_local_quorums(base);
     warn_of_writes(plan);
     if (settles)
@@ -70,6 +71,8 @@ private:
     plan.after = numbered(std::move(base));
     plan.nodes = shares(now_, owners_in_use(now_), owners_in_use(now_), now_.members);
     plan.at_risk = now_.partitions();
+    for (const auto& b : now_.buckets)
+      plan.buckets_at_risk.insert(b.name);
     plan.warnings.emplace_back("members vote again with the data directories that they have now. Writes, users and "
                                "changes of the members that came after those directories were copied are lost, unless "
                                "another member has them");
@@ -236,24 +239,31 @@ private:
   }
 
   /// For partitions of which no owner is left: who has a part of it, or else who is to own it.
-  void find_owners(ring& base, const ring_table& wanted, topology_plan& plan) const {
-    std::vector<uint32_t> lost;
+  void find_owners(ring& base, const ring_table& wanted) const {
     auto next = left_of(now_.next);
     for (size_t p = 0; p < base.owners.size(); ++p) {
       auto has_some = [p](const ring_table& rows) { return p < rows.size() && !rows[p].empty(); };
-      if (base.owners[p].empty()) {
-        lost.push_back(static_cast<uint32_t>(p));
+      if (base.owners[p].empty())
         base.owners[p] = has_some(next) ? next[p] : has_some(base.former) ? base.former[p] : wanted[p];
-      }
       if (p < base.former.size() && base.former[p].empty())
         base.former[p] = base.owners[p];
     }
+  }
+
+  /// A bucket with few copies can lose all of its owners in a row that keeps others.
+  void warn_of_lost_partitions(topology_plan& plan) const {
+    std::set<uint32_t> lost;
+    for (const auto& b : now_.buckets)
+      for (auto partition : partitions_in_use(now_, b))
+        if (auto owners = now_.owners_of(partition, b.n);
+            std::all_of(owners.begin(), owners.end(), [this](node_id x) { return lost_.count(x) > 0; }))
+          lost.insert(partition);
     plan.lost = static_cast<uint32_t>(lost.size());
     if (!lost.empty())
       plan.warnings.push_back(number(lost.size(), "partition") +
                               " whose owners are all gone: all that was in them is lost, but for what others took for "
                               "them while they were down: " +
-                              ranges(lost));
+                              ranges(std::vector<uint32_t>{lost.begin(), lost.end()}));
   }
 
   void add_moves(const ring& base, const ring_table& wanted, topology_plan& plan) const {
@@ -279,11 +289,7 @@ private:
 
   /// Acknowledged writes of which all copies may be gone.
   void warn_of_writes(topology_plan& plan) const {
-    plan.at_risk = warn_of_writes_at_risk(now_, lost_, plan.warnings);
-    if (std::any_of(now_.buckets.begin(), now_.buckets.end(), [](const auto& b) { return b.sloppy; }))
-      plan.warnings.push_back(
-          "lost as well: writes to sloppy buckets that those who are gone took for others while these were "
-          "down, as far as they had not handed them over");
+    plan.take(losses_without(now_, lost_, given_.plan.doubts, true));
     plan.warnings.push_back("if they are alive after all: what clients are told there from now on is lost, and they "
                             "stop as soon as they hear of this. Stop them before, if they can be reached by any way");
   }

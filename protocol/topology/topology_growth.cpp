@@ -22,11 +22,11 @@ std::string members_that(const ring& now, Condition fits) {
 }
 
 /// New members vote only when they have their data, and a majority knows that only when the change has settled.
-std::string safety_in_change(const ring& now, size_t voters, const std::function<bool(node_id)>& is_up) {
+std::string safety_in_change(const ring& now, size_t voters, const std::string& stall) {
   auto joining = members_that(now, [](const member& m) { return m.state == member_state::joining; });
   auto text = joining.empty() ? "a change is under way (crema ctl jobs --watch)" : "copying the data to " + joining;
-  if (auto cure = cure_of_stalled_change(now, is_up); !cure.empty())
-    text += "; that waits for " + cure;
+  if (!stall.empty())
+    text += "; that waits for " + stall;
   if (voters < served_copies)
     text += "; the cluster does not yet survive the loss of a node";
   return text;
@@ -102,7 +102,7 @@ bool needs_all_copies(const ring& now, const bucket& b) {
 }
 
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
-                      const std::map<node_id, uint64_t>& directories) {
+                      const std::map<node_id, uint64_t>& directories, const std::string& stall) {
   auto voters = static_cast<size_t>(
       std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.votes(); }));
   auto copies = std::min<size_t>(now.buckets.front().n, voters);
@@ -110,7 +110,7 @@ std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up
   if (auto cure = cure_of_minority(now, is_up); !cure.empty())
     return head + "this node waits for " + cure;
   if (now.job)
-    return head + safety_in_change(now, voters, is_up);
+    return head + safety_in_change(now, voters, stall);
   if (voters == 1)
     return head + "the data survives a restart, but not the loss of this node";
   if (voters == 2)

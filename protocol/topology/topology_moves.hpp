@@ -35,9 +35,6 @@ std::vector<node_share> shares(const ring& now, const ring_table& before, const 
 
 /// Of what an operator should think before committing to `next`. None of it is an error.
 std::vector<std::string> warnings(const ring& now, const topology_draft& draft, const ring_table& next);
-/// Adds a warning for each bucket of which acknowledged writes may exist only on members that are gone, although other
-/// owners are left. @returns the number of partitions concerned.
-uint32_t warn_of_writes_at_risk(const ring& now, const std::set<node_id>& gone, std::vector<std::string>& warnings);
 /// The warnings about changes of buckets, and about the loss of a zone.
 /// @param after the ring to be.
 std::vector<std::string> bucket_warnings(const ring& now, const ring& after);

@@ -139,7 +139,8 @@ std::vector<topology_change> with_bucket_names(const ring& now, std::vector<topo
 
 /// A change that is completed waits until who leaves has handed over what it has. If it died meanwhile, an operator may
 /// say so: it is not waited for any more. Nothing: it is something else that is wanted.
-std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<topology_change>& changes) {
+std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<topology_change>& changes,
+                                             const member_doubts& doubts) {
   if (now.former.empty() || changes.empty())
     return std::nullopt;
   topology_plan plan;
@@ -156,6 +157,7 @@ std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<
     if (plan.after.job)
       plan.after.job->changes.push_back(to_words(change));
   }
+  plan.take(losses_without(now, gone_members(plan.after.members), doubts));
   plan.nodes = shares(now, owners_in_use(now), owners_in_use(now), plan.after.members);
   plan.after = as_next_epoch(now, std::move(plan.after));
   return plan;
@@ -295,7 +297,7 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   const auto changes = with_needed_returns(now, with_bucket_names(now, asked), given.state);
   if (const auto* shard = changes.size() == 1 ? std::get_if<shard_bucket>(&changes.front()) : nullptr)
     return plan_sharding(now, *shard, given);
-  if (auto plan = give_up_leaving(now, changes))
+  if (auto plan = give_up_leaving(now, changes, given.doubts))
     return std::move(*plan);
   if (auto plan = change_buckets_only(now, changes, given))
     return std::move(*plan);
@@ -335,11 +337,7 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   plan.added_at_least = draft.only_replaced ? plan.added : std::min(plan.added, least);
   plan.lost = lost_partitions(now.owners, places, draft.members);
   plan.warnings = warnings(now, draft, next);
-  std::set<node_id> gone;
-  for (const auto& m : draft.members)
-    if (m.state == member_state::gone && !planted(bug::lost_writes_hidden))
-      gone.insert(m.id);
-  plan.at_risk = warn_of_writes_at_risk(now, gone, plan.warnings);
+  plan.take(losses_without(now, gone_members(draft.members), given.doubts));
 
   auto after = now;
   after.former.clear();

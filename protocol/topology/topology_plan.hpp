@@ -11,11 +11,13 @@
 
 #include "protocol/ring/ring.hpp"
 #include "protocol/sizes/size_report.hpp"
+#include "protocol/topology/plan_losses.hpp"
 #include "protocol/topology/topology_change.hpp"
 #include "protocol/topology/topology_progress.hpp"
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +30,7 @@ struct planning {
   std::map<node_id, uint64_t> directories; ///< Of members of whom the ring does not know it, as far as known.
   topology_state state{};                  ///< Who knows the present epoch.
   bool wants_copysets = false;             ///< See ring/copysets.hpp.
+  member_doubts doubts{};                  ///< For plans that give members up.
 };
 
 /// Copies from one node to another.
@@ -44,15 +47,22 @@ struct node_share {
 };
 
 struct topology_plan {
-  ring after;                      ///< The next epoch: joint, or settled if nothing moves.
-  std::vector<transfer> transfers; ///< Sorted. A new owner may as well copy from others: an estimate.
-  size_t moved = 0;                ///< (partition, owner) pairs that are to be copied in all.
-  size_t added = 0;                ///< Those of them that a change under way did not already ask for.
-  size_t added_at_least = 0;       ///< However it is dealt out: the balance alone asks for so many.
-  std::vector<node_share> nodes;   ///< Of all members, by id.
-  uint32_t lost = 0;               ///< Partitions of which all owners are gone. There is a warning too.
-  uint32_t at_risk = 0;            ///< Partitions that may lose acknowledged writes. Likewise.
+  ring after;                            ///< The next epoch: joint, or settled if nothing moves.
+  std::vector<transfer> transfers;       ///< Sorted. A new owner may as well copy from others: an estimate.
+  size_t moved = 0;                      ///< (partition, owner) pairs that are to be copied in all.
+  size_t added = 0;                      ///< Those of them that a change under way did not already ask for.
+  size_t added_at_least = 0;             ///< However it is dealt out: the balance alone asks for so many.
+  std::vector<node_share> nodes;         ///< Of all members, by id.
+  uint32_t lost = 0;                     ///< Partitions of which all owners are gone. There is a warning too.
+  uint32_t at_risk = 0;                  ///< Partitions that may lose acknowledged writes. Likewise.
+  std::set<std::string> buckets_at_risk; ///< The buckets that may lose writes in either way.
   std::vector<std::string> warnings;
+
+  void take(plan_losses x) {
+    at_risk = x.partitions;
+    buckets_at_risk = std::move(x.buckets);
+    warnings.insert(warnings.end(), x.warnings.begin(), x.warnings.end());
+  }
 };
 
 /// The ring in which `changes` are under way. If some already are, these come on top, as one job; what was moved

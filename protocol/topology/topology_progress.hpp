@@ -49,7 +49,10 @@ struct topology_step {
 /// The ring of the next epoch if it is time for one.
 std::optional<topology_step> next_step(const ring& now, const topology_state& state);
 
-/// What the change waits for, in words; empty: for nothing that is known, or there is none.
+/// True if former owners or departing members are left of a change that is no longer joint.
+bool is_settling(const ring& now);
+
+/// change_wait::what; empty: the change waits for nothing, or there is none.
 std::string waits_for(const ring& now, const topology_state& state);
 
 } // namespace crema::protocol

@@ -1,7 +1,6 @@
 #include "protocol/topology/topology_roles.hpp"
 
 #include "base/text.hpp"
-#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 
@@ -46,11 +45,11 @@ std::string plan_without(const ring& now, const std::vector<std::string>& names)
   return "the plan `" + joined(names, " + ", change_of) + "`";
 }
 
+} // namespace
+
 std::string start_or_remove(const ring& now, const std::vector<std::string>& names) {
   return listed(names) + " to be started, or if that is not possible " + plan_without(now, names);
 }
-
-} // namespace
 
 std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket) {
   if (bucket.in_one_partition)
@@ -184,33 +183,24 @@ bool is_being_vacated(const ring& now, node_id node) {
   return now.joint() && now.is_vacated(node) && std::any_of(now.owners.begin(), now.owners.end(), has_it);
 }
 
-bool roles_complete(const ring& now) {
+owners_by_vnode next_owners_out_of_sync(const ring& now) {
   auto is_vacating = std::any_of(now.members.begin(), now.members.end(),
                                  [&now](const member& m) { return is_being_vacated(now, m.id); });
-  auto complete = true;
+  owners_by_vnode lagging;
   for_each_strong(now, [&](vnode_id vnode) {
-    auto x = now.roles.find(vnode);
-    complete = complete && x != now.roles.end();
-    if (!complete)
-      return;
-    const auto& in_sync = x->second.in_sync;
     auto next = owners_to_be(now, vnode);
+    auto x = now.roles.find(vnode);
+    if (x == now.roles.end())
+      return lagging[vnode].insert(next.begin(), next.end());
+    const auto& in_sync = x->second.in_sync;
     auto stays = [&next](node_id node) { return std::find(next.begin(), next.end(), node) != next.end(); };
     auto only_gains = is_vacating && !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
-    complete = std::all_of(next.begin(), next.end(), [&](node_id node) {
-      return in_sync.count(node) > 0 ||
-             (only_gains && now.owns(node, vnode.partition, now.find_bucket(vnode.bucket)->n));
-    });
+    for (auto node : next)
+      if (in_sync.count(node) == 0 &&
+          !(only_gains && now.owns(node, vnode.partition, now.find_bucket(vnode.bucket)->n)))
+        lagging[vnode].insert(node);
   });
-  return complete;
-}
-
-bool roles_settled(const ring& now) {
-  return std::all_of(now.roles.begin(), now.roles.end(), [&](const auto& x) {
-    auto owners = owners_to_be(now, x.first);
-    return std::all_of(x.second.in_sync.begin(), x.second.in_sync.end(),
-                       [&](node_id node) { return std::find(owners.begin(), owners.end(), node) != owners.end(); });
-  });
+  return lagging;
 }
 
 bool same_topology(const ring& a, const ring& b) {
@@ -274,14 +264,6 @@ std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>
   return "a majority of the members: start " + listed(down) +
          ", or give this node their new addresses. Only if they are gone for good run `" + command +
          "`, which says what is lost";
-}
-
-std::string cure_of_stalled_change(const ring& now, const std::function<bool(node_id)>& is_up) {
-  std::vector<std::string> names;
-  for (const auto& m : now.members)
-    if (!is_up(m.id) && !is_gone(now, m.id) && (m.state == member_state::leaving || gains_partitions(now, m.id)))
-      names.push_back(m.name);
-  return names.empty() ? "" : start_or_remove(now, names);
 }
 
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket) {

@@ -41,11 +41,11 @@ void keep_roles_of_members(ring& next);
 /// True for a vacated member whose places are still being copied.
 bool is_being_vacated(const ring& now, node_id node);
 
-/// True if the next owners of a joint change are in sync. A vacating does not wait for present owners, which may be
-/// down too, unless the partition would lose a replica that is in sync.
-bool roles_complete(const ring& now);
-/// Has nobody a role who is not an owner?
-bool roles_settled(const ring& now);
+using owners_by_vnode = std::map<vnode_id, std::set<node_id>>;
+/// The next owners that a joint change waits for. A vacating does not wait for present owners, which may be down too,
+/// unless the partition would lose a replica that is in sync.
+owners_by_vnode next_owners_out_of_sync(const ring& now);
+inline bool roles_complete(const ring& now) { return next_owners_out_of_sync(now).empty(); }
 /// Do the two rings differ in nothing but roles, users and settings?
 bool same_topology(const ring& a, const ring& b);
 
@@ -62,8 +62,8 @@ std::string cure_of(const ring& now, const bucket& bucket, const strong_conditio
 /// Without a majority of the members no primary is replaced and no plan is accepted: what to do about it, in the form
 /// of cure_of(). Empty: a majority is up.
 std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>& is_up);
-/// Likewise if the change that is under way waits for members that are down.
-std::string cure_of_stalled_change(const ring& now, const std::function<bool(node_id)>& is_up);
+/// Likewise for these members, which are down.
+std::string start_or_remove(const ring& now, const std::vector<std::string>& names);
 /// Whose disk was lost when it alone was in sync with a partition of this bucket: it waits for an operator.
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket);
 /// What that operator may do. @param name of the node.

@@ -1,5 +1,4 @@
 #include "base/counted_noun.hpp"
-#include "protocol/partition_ranges.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_moves.hpp"
 #include "protocol/topology/zone_risks.hpp"
@@ -80,43 +79,6 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
   if (auto lost = lost_partitions(now.owners, places_of(now, draft.buckets), draft.members); lost > 0)
     result.push_back(number(lost, "partition") + " whose owners are all gone: what only they had is lost");
   return result;
-}
-
-uint32_t warn_of_writes_at_risk(const ring& now, const std::set<node_id>& gone, std::vector<std::string>& warnings) {
-  auto count_gone = [&gone](const auto& nodes) {
-    return static_cast<size_t>(
-        std::count_if(nodes.begin(), nodes.end(), [&gone](node_id x) { return gone.count(x) > 0; }));
-  };
-  std::set<uint32_t> all;
-  for (const auto& b : now.buckets) {
-    std::vector<uint32_t> some;
-    auto loses_any = false;
-    for (uint32_t p = 0; p < now.partitions(); ++p) {
-      auto owners = now.owners_of(static_cast<partition_id>(p), b.n);
-      auto roles = now.roles.find({b.id, static_cast<partition_id>(p)});
-      auto at_risk = b.has_primaries()
-                         ? roles != now.roles.end() && count_gone(roles->second.in_sync) == roles->second.in_sync.size()
-                         : count_gone(owners) >= b.w;
-      loses_any = loses_any || at_risk;
-      if (at_risk && count_gone(owners) < owners.size())
-        some.push_back(p);
-    }
-    if (loses_any && b.is_sharded() && now.stores(stored_formats[stored_format::transactions]))
-      warnings.push_back("bucket " + b.name +
-                         ": transactions across partitions may remain in part: prepared transactions that a lost "
-                         "partition had decided are aborted, even if other partitions have applied them");
-    if (some.empty())
-      continue;
-    all.insert(some.begin(), some.end());
-    auto what =
-        b.has_primaries()
-            ? " all owners that are in sync are gone: acknowledged writes that only they had are lost: "
-            : " " + std::to_string(b.w) + " or more of the " + (b.n != whole_group ? std::to_string(b.n) : "group's") +
-                  " owners are gone: acknowledged writes that only they had are lost (w = " + std::to_string(b.w) +
-                  "): ";
-    warnings.push_back("bucket " + b.name + ": of " + number(some.size(), "partition") + what + ranges(some));
-  }
-  return static_cast<uint32_t>(all.size());
 }
 
 std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {

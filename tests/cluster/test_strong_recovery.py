@@ -2,9 +2,10 @@
 
 import json
 import shutil
+import subprocess
 
 import resp
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, wait_until
 from test_sloppy import explained
 
 STRONG = {"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}
@@ -57,6 +58,30 @@ class TooFewOwners(ClusterCase):
         self.assertEqual(command, "crema ctl force-epoch remove n2 n3".split())
         wait_until(lambda: node.ctl(*command[2:], "--yes").returncode == 0, RECOVERS, "the epoch is forced")
         answers(node, 2, "APPEND", "k", "w")
+
+    def test_a_majority_that_was_removed_by_force_stays_out_until_it_is_detached(self):
+        cluster = self.cluster(buckets=[STRONG])
+        node, removed = cluster["n1"], [cluster["n2"], cluster["n3"]]
+        answers(node, "OK", "SET", "k", "v")
+        for each in removed:
+            each.kill()
+        wait_until(lambda: "MAY BE LOST" in node.ctl("force-epoch", "remove", "n2", "n3").stdout, RECOVERS, "the plan warns")
+        wait_until(lambda: node.ctl("force-epoch", "remove", "n2", "n3", "--yes").returncode == 0, RECOVERS, "the epoch is forced")
+        for each in removed:
+            each.start()
+            self.assertEqual(each.process.wait(RECOVERS), 0)
+        node.kill()
+        for each in removed:
+            each.start()
+            self.assertEqual(each.process.wait(RECOVERS), 2)
+            self.assertIn("crema detach --help", each.log_text())
+        cluster.file.write_text(json.dumps(json.loads(cluster.file.read_text()) | {"cluster": "rescue"}))
+        for each in removed:
+            subprocess.run([BINARY, "detach", "--config", cluster.file, "--node", each.name], capture_output=True, check=True)
+            each.start()
+        for each in removed:
+            each.wait_ready(RECOVERS)
+        answers(removed[0], b"v", "GET", "k")
 
     def test_a_change_that_waits_for_a_dead_member_names_a_plan_that_is_accepted(self):
         cluster = self.cluster(4, buckets=[STRONG, {"name": "plain", "db": 1}], partitions=8)

@@ -45,7 +45,11 @@ TEST_F(Messages, CarryTheSizesOfANode) {
   sizes_reply x;
   x.report.vnodes.push_back({{1024, 255}, 3, uint64_t{1} << 40});
   x.report.requests_per_second[7] = 2.5;
+  x.report.complete = {{3, 9}};
+  x.report.epoch_voted = 12;
   auto back = round_trip(system_, x).report;
+  EXPECT_EQ(back.complete, x.report.complete);
+  EXPECT_EQ(back.epoch_voted, 12U);
   ASSERT_EQ(back.vnodes.size(), 1U);
   EXPECT_EQ(back.vnodes[0].vnode, (vnode_id{1024, 255}));
   EXPECT_EQ(back.vnodes[0].keys, 3U);

@@ -270,6 +270,24 @@ TEST_F(Topology, TakesBackANodeThatLostItsDisk) {
   expect_all(2);
 }
 
+TEST_F(Topology, ARemovalIsNotSafeBesideAnOwnerThatHasLostItsDisk) {
+  write(0, 40);
+  commit(0, {protocol::set_weight{"n4", 2}}); // Directories are named from the second epoch on.
+  wait_until_settled();
+  c.kill(3);
+  c.run_for(std::chrono::seconds{3});
+  EXPECT_EQ(plan(0, {protocol::remove_node{"n4"}})["at_risk"], 0);
+  c.kill(2);
+  c.run_for(std::chrono::seconds{3});
+  EXPECT_NE(c.order(0, kind::commit).value("error", "").find("which the plan did not show"), std::string::npos);
+  c.nodes[2].disk = storage::make_memory_disk();
+  c.start(2);
+  c.link(0, 2);
+  c.link(1, 2);
+  c.run_for(std::chrono::seconds{10});
+  EXPECT_EQ(plan(0, {protocol::remove_node{"n4"}})["buckets_at_risk"].size(), 2U);
+}
+
 TEST_F(Topology, GivesUpALeavingNodeThatDiedBeforeItWasEmpty) {
   write(0, 40);
   commit(0, {protocol::leave_node{"n4"}});
@@ -296,6 +314,7 @@ TEST_F(Topology, ReplacesAnOwnerThatDiesBeforeALeavingOneHasHandedOver) {
   c.kill(1);
   c.run_for(std::chrono::seconds{5});
   EXPECT_EQ(show()["job"]["waits_for"], "what the new owners lack, from n4");
+  EXPECT_NE(show()["job"].value("blocked", "").find("n2 to be started"), std::string::npos);
   commit(0, {protocol::replace_node{"n2", newcomer("n5", 77), true}});
   c.join(77);
   wait_until_settled();

@@ -8,6 +8,14 @@ namespace {
 constexpr node_id a{0}, b{1}, c{2};
 constexpr vnode_id eventual_vnode{0, 0}, strong_vnode{1, 0};
 
+struct known_disks : disk_view {
+  disk_level level_of(node_id node) const override {
+    return levels.count(node) > 0 ? levels.at(node) : disk_level::ample;
+  }
+  bool any_is_full() const override { return true; }
+  std::map<node_id, disk_level> levels;
+};
+
 /// Node a of three, which has just started. They own the one partition of an eventual bucket and of a strong one.
 class StopCheck : public testing::Test {
 protected:
@@ -49,7 +57,7 @@ protected:
   using reasons = std::pair<std::string, std::string>; // The node's reason to wait, and the cluster's.
   reasons now() {
     backlog.update(a, cluster, planner);
-    auto found = check_stop(cluster, facts, assess(cluster, facts), epochs, backlog.report(a, planner));
+    auto found = check_stop(cluster, facts, assess(cluster, facts), epochs, backlog.report(a, planner), disks);
     return {found.node, found.cluster};
   }
 
@@ -57,6 +65,7 @@ protected:
   sync_planner planner{a, std::make_shared<const ring>(cluster)};
   sync_backlog backlog;
   node_facts facts;
+  known_disks disks;
   std::map<node_id, uint64_t> epochs;
 };
 
@@ -100,7 +109,7 @@ TEST_F(StopCheck, NoNodeMayStopWhileTheLinksAreTooSlowForAFailover) {
 TEST_F(StopCheck, TheStateOfOthersDoesNotFailThisNodesPart) {
   report(1, 1, 1);
   EXPECT_EQ(now(), reasons{});
-  facts.exhausted = {c};
+  disks.levels[c] = disk_level::exhausted;
   EXPECT_EQ(now(), reasons("", "c takes no writes, because its disk is full"));
   backlog.on_up(c, planner.ask());
   EXPECT_EQ(now(), reasons("", "the members have not compared their writes yet"));
@@ -137,8 +146,27 @@ TEST_F(StopCheck, NobodyWaitsForAVacatedMember) {
   EXPECT_EQ(now(), reasons("", "d is down"));
   cluster.members.back().state = member_state::vacated;
   EXPECT_EQ(now(), reasons{});
-  facts.exhausted = {node_id{3}};
+  disks.levels[node_id{3}] = disk_level::exhausted;
   EXPECT_EQ(now(), reasons{});
+}
+
+TEST_F(StopCheck, AVacatedMemberCountsWhileItStillSharesAPartition) {
+  report(1, 1, 1);
+  EXPECT_EQ(now(), reasons{});
+  cluster.members.back().state = member_state::vacated;
+  epochs.erase(c);
+  facts.up.erase(c);
+  EXPECT_EQ(now(), reasons("", "c is down"));
+}
+
+TEST_F(StopCheck, ANodeThatWritesLeaveOutIsNoSpare) {
+  report(1, 1, 1);
+  disks.levels[c] = disk_level::low;
+  EXPECT_EQ(now(), reasons{});
+  disks.levels[c] = disk_level::full;
+  EXPECT_EQ(now(), reasons("", "c takes no writes, because its disk is full"));
+  disks.levels[a] = disks.levels[b] = disk_level::full;
+  EXPECT_EQ(now(), reasons{}) << "a stop takes nothing away";
 }
 
 } // namespace crema::protocol::stop_check_test

@@ -1,0 +1,214 @@
+#include "protocol/topology/change_wait.hpp"
+
+#include "base/text.hpp"
+#include "protocol/ring/vacated_owners.hpp"
+#include "protocol/ring/zone_overlap.hpp"
+#include "protocol/topology/topology_roles.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+namespace {
+
+class wait_finder {
+public:
+  wait_finder(const ring& now, const topology_state& state, const hindered_members& hindered)
+      : now_(now), state_(state), hindered_(hindered) {}
+
+  /// Looks at all conditions, so that one that only takes time does not hide one that needs an operator.
+  std::optional<change_wait> run() {
+    if (now_.joint() && now_.job && now_.job->paused)
+      return change_wait{"paused", {}};
+    if (now_.joint()) {
+      await_copies();
+      await_roles(next_owners_out_of_sync(now_), "partitions of strong buckets to be copied to ");
+    } else if (is_settling(now_)) {
+      await_former_owners();
+      await_leaving_members();
+      await_primaries();
+    }
+    return found_.what.empty() ? std::nullopt : std::optional{std::move(found_)};
+  }
+
+private:
+  node_progress progress_of(node_id node) const {
+    auto told = state_.progress.find(node);
+    return told != state_.progress.end() ? told->second : node_progress{};
+  }
+  bool is_gone(node_id node) const {
+    const auto* m = now_.find(node);
+    return m == nullptr || m->state == member_state::gone;
+  }
+  bool is_absent(node_id node) const { return hindered_.absent.count(node) > 0; }
+  std::string names_of(const std::set<node_id>& nodes) const {
+    return joined(nodes, ", ", [this](node_id x) { return now_.find(x) != nullptr ? now_.find(x)->name : "?"; });
+  }
+  template <class Visit>
+  void for_each_leaderless(Visit visit) const {
+    for (const auto& b : now_.buckets)
+      for (uint32_t p = 0; p < now_.partitions() && !b.has_primaries(); ++p)
+        visit(b, static_cast<partition_id>(p));
+  }
+
+  void wait(std::string what) {
+    if (found_.what.empty())
+      found_.what = std::move(what);
+  }
+  void need(node_id node, const std::set<node_id>& unable) {
+    if (unable.count(node) > 0 && !is_gone(node))
+      found_.stalled_by.insert(node);
+  }
+  template <class Nodes>
+  void need_all(const Nodes& nodes) {
+    for (auto node : nodes)
+      need(node, hindered_.absent);
+  }
+  void need_as_receiver(node_id node) {
+    need(node, hindered_.absent);
+    need(node, hindered_.without_room);
+  }
+
+  /// Rule R3: whether a copy can become complete with the owners that are not absent.
+  bool can_meet_enough(const bucket& b, const std::vector<node_id>& owners) const {
+    auto is_there = [this](node_id x) { return !is_absent(x) && !is_gone(x); };
+    auto there = static_cast<size_t>(std::count_if(owners.begin(), owners.end(), is_there));
+    auto is_covered = [&](node_id x) {
+      return is_there(x) || is_gone(x) || (there > 0 && is_excused(now_, x, b, b.present(), owners.size()));
+    };
+    return there + std::min<size_t>(b.w, owners.size()) > owners.size() ||
+           std::all_of(owners.begin(), owners.end(), is_covered) ||
+           (b.zones.local_w && overlaps_each_zone(now_, b, owners, is_there));
+  }
+
+  void await_copies() {
+    std::set<node_id> waiting;
+    for_each_leaderless([&](const bucket& b, partition_id partition) {
+      for (auto node : now_.also_written(partition, b)) {
+        auto is_new = !now_.owns(node, partition, b.n);
+        auto told = progress_of(node);
+        if (!(is_new || b.owners_must_meet()) || (told.epoch == now_.epoch && told.got == told.to_get))
+          continue;
+        waiting.insert(node);
+        is_new ? need_as_receiver(node) : need(node, hindered_.absent);
+        if (!hindered_.absent.empty() && !can_meet_enough(b, now_.owners_of(partition, b.n)))
+          need_all(now_.owners_of(partition, b.n));
+      }
+    });
+    if (!waiting.empty())
+      wait("to be copied to " + names_of(waiting));
+  }
+
+  /// @param lagging the owners that have to get in sync. @param usually is followed by their names.
+  void await_roles(const owners_by_vnode& lagging, const std::string& usually) {
+    std::set<node_id> waiting;
+    for (const auto& [vnode, nodes] : lagging) {
+      for (auto node : nodes) {
+        waiting.insert(node);
+        need_as_receiver(node);
+        need(node, hindered_.slow);
+      }
+      auto roles = now_.roles.find(vnode);
+      if (roles == now_.roles.end())
+        continue;
+      const auto& in_sync = roles->second.in_sync;
+      if (roles->second.unsure())
+        need_all(now_.holders_of(vnode.partition, *now_.find_bucket(vnode.bucket)));
+      else if (std::all_of(in_sync.begin(), in_sync.end(), [this](node_id x) { return is_absent(x) || is_gone(x); }))
+        need_all(in_sync);
+    }
+    if (lagging.empty())
+      return;
+    for (const auto& b : now_.buckets)
+      if (auto node = lost_last_copy(now_, b.id))
+        wait(cure_of_lost_copy(now_, names_of({*node})));
+    if (std::any_of(now_.roles.begin(), now_.roles.end(), [](const auto& x) { return x.second.unsure(); }))
+      wait("all owners of a strong partition to say where their logs end: start those that are down, or remove them");
+    wait(usually + (waiting.empty() ? "their new owners" : names_of(waiting)));
+  }
+
+  /// Rule R5. A member that is not absent will know the epoch soon.
+  void await_former_owners() {
+    auto known = [this](node_id x) { return progress_of(x).epoch; };
+    auto known_soon = [this](node_id x) { return is_absent(x) ? progress_of(x).epoch : now_.epoch; };
+    std::set<node_id> unaware;
+    auto waits = false;
+    for_each_leaderless([&](const bucket& b, partition_id partition) {
+      if (!may_be_read_from_former(now_, partition, b, known))
+        return;
+      waits = true;
+      auto is_stalled = may_be_read_from_former(now_, partition, b, known_soon);
+      for (auto node : now_.also_written(partition, b))
+        if (known(node) < now_.since_of(partition) && !is_gone(node)) {
+          unaware.insert(node);
+          if (is_stalled)
+            need(node, hindered_.absent);
+        }
+    });
+    if (waits)
+      wait("to be heard by " + names_of(unaware));
+  }
+
+  /// Rule R6: a leaving member keeps a vnode until all of its owners have it.
+  void await_leaving_members() {
+    std::set<node_id> leaving;
+    for (const auto& m : now_.members)
+      if (auto told = progress_of(m.id);
+          m.state == member_state::leaving && (told.epoch != now_.epoch || told.former > 0))
+        leaving.insert(m.id);
+    if (leaving.empty())
+      return;
+    wait("what the new owners lack, from " + names_of(leaving));
+    need_all(leaving);
+    auto hands_over = [&](node_id x) { return leaving.count(x) > 0 && !is_absent(x) && progress_of(x).former > 0; };
+    if (std::none_of(leaving.begin(), leaving.end(), hands_over))
+      return;
+    for_each_leaderless([&](const bucket& b, partition_id partition) {
+      auto former = now_.also_written(partition, b);
+      if (b.sloppy || now_.former.empty() || std::any_of(former.begin(), former.end(), hands_over))
+        for (auto owner : now_.owners_of(partition, b.n))
+          need_as_receiver(owner);
+    });
+  }
+
+  /// A primary drops former owners only when all new ones are in sync.
+  void await_primaries() {
+    owners_by_vnode lagging;
+    for (const auto& [vnode, roles] : now_.roles) {
+      auto listed = owners_to_be(now_, vnode);
+      std::set<node_id> owners{listed.begin(), listed.end()};
+      if (std::includes(owners.begin(), owners.end(), roles.in_sync.begin(), roles.in_sync.end()))
+        continue;
+      for (auto node : roles.in_sync)
+        owners.erase(node);
+      lagging[vnode] = std::move(owners);
+    }
+    await_roles(lagging, "primaries of strong buckets to move to ");
+  }
+
+  const ring& now_;
+  const topology_state& state_;
+  const hindered_members& hindered_;
+  change_wait found_;
+};
+
+} // namespace
+
+std::optional<change_wait> wait_of_change(const ring& now, const topology_state& state,
+                                          const hindered_members& hindered) {
+  return wait_finder{now, state, hindered}.run();
+}
+
+/// A sharding job writes to every partition of its target, and ends with a commit of its source.
+std::set<node_id> members_stalling_jobs(const ring& now, const topology_state& state,
+                                        const hindered_members& hindered) {
+  auto stalling = wait_of_change(now, state, hindered).value_or(change_wait{}).stalled_by;
+  if (!now.sharding || now.sharding->paused)
+    return stalling;
+  auto is_able = [&hindered](node_id x) { return hindered.absent.count(x) == 0 && hindered.slow.count(x) == 0; };
+  for (auto id : {now.sharding->source, now.sharding->target})
+    stalling.merge(condition_of(now, *now.find_bucket(id), is_able).awaited);
+  return stalling;
+}
+
+} // namespace crema::protocol

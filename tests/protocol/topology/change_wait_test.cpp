@@ -1,0 +1,87 @@
+#include "protocol/topology/change_wait.hpp"
+#include "tests/protocol/topology_life.hpp"
+
+namespace crema::protocol::change_wait_test {
+namespace {
+
+constexpr node_id a{0}, b{1}, c{2}, d{3}, e{4};
+using nodes = std::set<node_id>;
+
+/// The one partition moves from a, b and c to a, b and d.
+struct ChangeWait : testing::Test {
+  ChangeWait() {
+    now.epoch = 7;
+    now.since = {7};
+    now.owners = {{a, b, c}};
+    now.next = {{a, b, d}};
+    now.job.emplace();
+    now.buckets.emplace_back().sloppy = false;
+    for (const auto& m : now.members)
+      state.progress[m.id] = {now.epoch, m.id == d ? 1U : 0U, 0, 0};
+  }
+  void make_strong(nodes in_sync) {
+    now.buckets[0].mode = bucket_mode::strong;
+    now.roles[{0, 0}] = {2, 2, *in_sync.begin(), std::move(in_sync)};
+  }
+  void complete() { now.former = std::exchange(now.owners, std::exchange(now.next, {})); }
+  nodes stalled_by(const hindered_members& hindered) const {
+    EXPECT_NE(next_step(now, state).has_value(), wait_of_change(now, state, hindered).has_value());
+    return members_stalling_jobs(now, state, hindered);
+  }
+  nodes stalled_without(nodes absent) const { return stalled_by({std::move(absent), {}, {}}); }
+
+  ring now = first_ring(members(5), 3, 1);
+  topology_state state;
+};
+
+TEST_F(ChangeWait, ACopyNeedsItsReceiverAndEnoughOldOwners) {
+  EXPECT_EQ(stalled_without({d, e}), nodes{d});
+  EXPECT_EQ(stalled_by({{}, {a, d}, {}}), nodes{d});
+  EXPECT_EQ(stalled_without({a}), nodes{});
+  EXPECT_EQ(stalled_without({a, c}), (nodes{a, c}));
+  now.buckets[0].set({3, 1, 1});
+  EXPECT_EQ(stalled_without({a}), nodes{a});
+  now.members[0].state = member_state::gone;
+  EXPECT_EQ(stalled_without({a}), nodes{});
+  state.progress[d].got = 1;
+  EXPECT_EQ(stalled_without({b, d}), nodes{});
+}
+
+TEST_F(ChangeWait, AStrongPartitionNeedsAlsoTheOwnersThatStay) {
+  make_strong({a, d});
+  EXPECT_EQ(waits_for(now, state), "partitions of strong buckets to be copied to n1");
+  EXPECT_EQ(stalled_without({b, c}), nodes{b});
+  EXPECT_EQ(stalled_by({{}, {}, {b}}), nodes{b});
+  EXPECT_EQ(stalled_without({a, d}), (nodes{a, d})) << "nobody else can send it the data";
+  make_strong({a, c, d});
+  complete();
+  EXPECT_EQ(stalled_without({b}), nodes{b}) << "c stays in sync until then";
+}
+
+TEST_F(ChangeWait, SettlingNeedsEnoughFormerOwnersToKnowOfIt) {
+  complete();
+  state.progress[a].epoch = state.progress[c].epoch = 6;
+  EXPECT_EQ(waits_for(now, state), "to be heard by n0, n2");
+  EXPECT_EQ(stalled_without({a}), nodes{});
+  EXPECT_EQ(stalled_without({a, c}), (nodes{a, c}));
+}
+
+TEST_F(ChangeWait, ALeavingMemberNeedsAllOwnersOfWhatItHandsOver) {
+  complete();
+  now.members[2].state = member_state::leaving;
+  state.progress[c].former = 1;
+  EXPECT_EQ(stalled_without({b, e}), nodes{b});
+  EXPECT_EQ(stalled_without({c}), nodes{c});
+}
+
+TEST_F(ChangeWait, AShardingJobNeedsItsPartitionsToTakeWrites) {
+  make_strong({a});
+  now.next.clear();
+  now.sharding.emplace();
+  EXPECT_EQ(members_stalling_jobs(now, state, {{b, c, e}, {}, {}}), (nodes{b, c}));
+  make_strong({a, b});
+  EXPECT_EQ(members_stalling_jobs(now, state, {{c}, {}, {}}), nodes{});
+}
+
+} // namespace
+} // namespace crema::protocol::change_wait_test
