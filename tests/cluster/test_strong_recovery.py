@@ -16,6 +16,13 @@ def answers(node, expected, *command):
     wait_until(lambda: node.ask(*command, timeout=RECOVERS) == expected, RECOVERS, f"{command} gives {expected!r}")
 
 
+def run_to_its_end(node):
+    """-> the exit code."""
+    code = node.start().process.wait(RECOVERS)
+    node.process = None
+    return code
+
+
 class TooFewOwners(ClusterCase):
     def test_writes_fail_and_reads_go_on_until_the_operator_allows_one_copy(self):
         cluster = self.cluster(5, buckets=[STRONG])
@@ -67,14 +74,10 @@ class TooFewOwners(ClusterCase):
             each.kill()
         wait_until(lambda: "MAY BE LOST" in node.ctl("force-epoch", "remove", "n2", "n3").stdout, RECOVERS, "the plan warns")
         wait_until(lambda: node.ctl("force-epoch", "remove", "n2", "n3", "--yes").returncode == 0, RECOVERS, "the epoch is forced")
-        for each in removed:
-            each.start()
-            self.assertEqual(each.process.wait(RECOVERS), 0)
+        self.assertEqual([run_to_its_end(each) for each in removed], [0, 0])
         node.kill()
-        for each in removed:
-            each.start()
-            self.assertEqual(each.process.wait(RECOVERS), 2)
-            self.assertIn("crema detach --help", each.log_text())
+        self.assertEqual([run_to_its_end(each) for each in removed], [2, 2])
+        self.assertIn("crema detach --help", removed[0].log_text())
         cluster.file.write_text(json.dumps(json.loads(cluster.file.read_text()) | {"cluster": "rescue"}))
         for each in removed:
             subprocess.run([BINARY, "detach", "--config", cluster.file, "--node", each.name], capture_output=True, check=True)

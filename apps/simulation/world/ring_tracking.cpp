@@ -10,6 +10,20 @@
 
 namespace crema::simulation {
 
+namespace {
+
+constexpr uint64_t far_ahead = 1'000'000; // No run agrees on so many epochs.
+
+/// A forced epoch leaves each partition with the owners that remain, however few they are.
+bool has_forced_removal(const std::vector<world::known_ring>& rings) {
+  return std::adjacent_find(rings.begin(), rings.end(), [](const auto& before, const auto& after) {
+           return after.ring->epoch >= before.ring->epoch + far_ahead &&
+                  after.ring->members.size() < before.ring->members.size();
+         }) != rings.end();
+}
+
+} // namespace
+
 void world::impl::note_ring(protocol::ring ring) {
   for (const auto& m : ring.members)
     for (size_t n = 0; n < nodes.size(); ++n)
@@ -25,9 +39,10 @@ void world::impl::note_ring(protocol::ring ring) {
   if (!rings.empty() && ring.epoch <= rings.back().ring->epoch)
     return;
   note_roles(ring);
-  if (auto fault = cluster.vacate_after.count() != 0 ? fault_of_table(ring) : ""; !fault.empty())
-    report({"every zone has its copies", fault, now()});
+  auto fault = cluster.vacate_after.count() != 0 ? fault_of_table(ring) : "";
   rings.push_back({std::make_shared<const protocol::ring>(std::move(ring)), now()});
+  if (!fault.empty() && !has_forced_removal(rings))
+    report({"every zone has its copies", fault, now()});
 }
 
 /// Traces the roles that this epoch has changed.

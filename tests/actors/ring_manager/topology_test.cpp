@@ -282,8 +282,7 @@ TEST_F(Topology, ARemovalIsNotSafeBesideAnOwnerThatHasLostItsDisk) {
   EXPECT_NE(c.order(0, kind::commit).value("error", "").find("which the plan did not show"), std::string::npos);
   c.nodes[2].disk = storage::make_memory_disk();
   c.start(2);
-  c.link(0, 2);
-  c.link(1, 2);
+  c.link_with_all(2);
   c.run_for(std::chrono::seconds{10});
   EXPECT_EQ(plan(0, {protocol::remove_node{"n4"}})["buckets_at_risk"].size(), 2U);
 }

@@ -1,3 +1,4 @@
+#include "protocol/topology/change_wait.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "tests/protocol/topology_life.hpp"
@@ -48,7 +49,8 @@ std::map<node_id, uint64_t> directories_in(const ring& now) {
 
 std::string safety(const ring& now, const std::string& down = "") {
   auto is_up = [&](node_id id) { return now.find(id)->name != down; };
-  return safety_of(now, is_up, directories_in(now));
+  auto stalls = !down.empty() && !members_stalling_jobs(now, {}, {{now.find(down)->id}, {}, {}}).empty();
+  return safety_of(now, is_up, directories_in(now), stalls ? start_or_remove(now, {down}) : "");
 }
 
 TEST(TopologyGrowth, AMemberWithANewOrUnknownDirectoryIsNotCountedOn) {

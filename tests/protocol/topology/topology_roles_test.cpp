@@ -98,8 +98,9 @@ TEST(TopologyRoles, ANewcomerInSyncStaysUntilOthersHaveWhatItHasWhenItsChangeIsC
   EXPECT_EQ(cancelled.find("n3")->state, member_state::leaving);
   EXPECT_EQ(cancelled.roles, x.roles);
   EXPECT_FALSE(deal_roles(cancelled)) << "nobody else may be given its role";
-  EXPECT_NE(waits_for(cancelled, {{{d, {cancelled.epoch}}}, {}}).find("primaries of strong buckets"),
-            std::string::npos);
+  topology_state empty;
+  empty.progress[cancelled.find("n3")->id].epoch = cancelled.epoch;
+  EXPECT_FALSE(next_step(cancelled, empty));
   x.roles.begin()->second = {3, 3, a, {a, b}};
   EXPECT_EQ(std::get<ring>(cancel_change(x)).find("n3"), nullptr);
 }
