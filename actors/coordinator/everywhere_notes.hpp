@@ -61,7 +61,7 @@ public:
       return;
     for (const auto& [vnode, writes] : recent) {
       for_others_[vnode].join(writes);
-      tells_all = tells_all || !ring.owns(self, vnode.partition, UINT32_MAX);
+      tells_all = tells_all || !ring.owns(self, vnode.partition, protocol::copies{UINT32_MAX});
     }
     if (tells_all) {
       told_all_ = now;

@@ -37,7 +37,7 @@ void count_keys(listing_port& port, const count_query& query) {
   std::map<std::pair<node_id, size_t>, count_request> requests;
   for (uint32_t p = 0; p < nodes.ring().partitions(); ++p) {
     auto partition = static_cast<partition_id>(p);
-    auto owners = nodes.ring().owners_of(partition, bucket->n);
+    auto owners = nodes.ring().owners_of(partition, *bucket);
     std::stable_sort(owners.begin(), owners.end(), [&](node_id a, node_id b) { return place(a) < place(b); });
     auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return nodes[o].usable; });
     if (owner == owners.end())

@@ -136,7 +136,7 @@ private:
   /// remote owners come last.
   void choose_owners() {
     const auto& nodes = port_.nodes();
-    auto all = nodes.owners_of(query_.what.partition, bucket_.n);
+    auto all = nodes.owners_of(query_.what.partition, bucket_);
     std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes[n].slow; });
     std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes.incomplete(vnode(), n); });
     auto demand = protocol::read_demand({nodes.ring(), bucket_, nodes.self(), all});

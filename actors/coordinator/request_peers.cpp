@@ -89,7 +89,7 @@ protocol::monotonic request_peers::compare_paces() {
   return longest;
 }
 
-std::vector<node_id> request_peers::owners_of(partition_id partition, uint32_t n) const {
+std::vector<node_id> request_peers::owners_of(partition_id partition, protocol::copies n) const {
   auto nodes = ring_->owners_of(partition, n);
   auto place = [this](node_id node) {
     const auto& x = (*this)[node];
@@ -108,10 +108,11 @@ std::vector<node_id> request_peers::owners_of(partition_id partition, uint32_t n
 }
 
 const std::vector<node_id>& request_peers::preference_list(partition_id partition, protocol::copies n) {
-  auto [found, fresh] = preference_lists_.try_emplace({n.now, n.beside, partition});
+  auto own_rows = n.of && ring_->keeps_rows_of(*n.of) ? n.of : std::nullopt; // Other buckets share their lists.
+  auto [found, fresh] = preference_lists_.try_emplace({n.now, n.beside, partition, own_rows});
   if (fresh) {
     found->second = ring_->preference_list(partition, n);
-    auto owners = static_cast<ptrdiff_t>(ring_->owners_of(partition, n.now).size());
+    auto owners = static_cast<ptrdiff_t>(ring_->owners_of(partition, n).size());
     std::stable_partition(found->second.begin() + owners, found->second.end(),
                           [this](node_id node) { return !distances_.is_remote(node); });
     if (found->second.size() > nodes_max)

@@ -87,7 +87,7 @@ public:
   void next_turn() { ++turn_; }
   /// The owners of a partition in the order in which to ask them: the nearest first, but slow, drained and relayed ones
   /// last.
-  std::vector<node_id> owners_of(partition_id partition, uint32_t n) const;
+  std::vector<node_id> owners_of(partition_id partition, protocol::copies n) const;
   /// `n` owners in the order of the ring, then the fallbacks of this zone, then the others.
   const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n);
   bool may_be_read_from_former(partition_id partition, const protocol::bucket& bucket) const;
@@ -115,7 +115,9 @@ private:
   size_t turn_ = 0;         // Before the first one owners stand as in the ring.
   protocol::awaited_members awaited_;
   protocol::peer_distances distances_;
-  std::map<std::tuple<uint32_t, uint32_t, partition_id>, std::vector<node_id>> preference_lists_; // As needed.
+  // As needed.
+  std::map<std::tuple<uint32_t, uint32_t, partition_id, std::optional<bucket_id>>, std::vector<node_id>>
+      preference_lists_;
   std::set<std::pair<vnode_id, node_id>> incomplete_;
 };
 

@@ -52,7 +52,7 @@ std::optional<size_t> replica_that_suffices(const client_request& write, const r
   if (bucket == nullptr || write.read_first || bucket->is_convergent() || bucket->durability == durability::fsync)
     return std::nullopt;
   auto partition = write.partition.value_or(bucket->partition_of(write.key, ring.partitions()));
-  auto owners = peers.owners_of(partition, bucket->n);
+  auto owners = peers.owners_of(partition, *bucket);
   auto demand = protocol::write_demand({ring, *bucket, self, owners}, write.write, write.write_owners);
   if (demand.required > 1 || owners.front() != self || !ring.also_written(partition, *bucket).empty())
     return std::nullopt;

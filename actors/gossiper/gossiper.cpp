@@ -208,8 +208,10 @@ void on_peers_changed(gossiper_self self) {
 }
 
 /// How far a peer is with the ring.
-void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat& h) {
+void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat& h, bool shows_life) {
   auto& st = self->state;
+  auto keeps_pace =
+      shows_life && !st.paces->is_slow(h.from) && protocol::peer_pace{h.pace.verdict} < protocol::peer_pace::slow;
   if (st.ring_manager)
     self->send(st.ring_manager,
                peer_progress{h.from,
@@ -218,7 +220,7 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
                              {h.stored, h.disk_free},
                              st.relays->reached_by(h.from),
                              h.version >= heartbeat::first_with_id_ranges ? h.reaches : std::vector<node_id>{},
-                             protocol::fitness_of(!h.unfit.empty(), h.drained)});
+                             protocol::fitness_of(!h.unfit.empty(), h.drained, !keeps_pace)});
   st.env->shared.write().condition.set_incidents(h.from, h.incidents);
   auto is_slow = st.paces->is_used_last(h.from);
   if (std::tie(p.drained, p.release, p.unfit, p.is_slow) != std::tie(h.drained, h.release, h.unfit, is_slow)) {
@@ -320,7 +322,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         auto shows_life = s.paces->on_heartbeat(h, now(self));
         compare_clocks(self, from->second, h);
         tell_time(self, from->second, h);
-        tell_progress(self, from->second, h);
+        tell_progress(self, from->second, h, shows_life);
         if (shows_life)
           hear_sentinel(self, h);
         auto& removals = s.env->shared.write().removals;

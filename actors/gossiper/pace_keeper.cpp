@@ -22,6 +22,9 @@ protocol::slow_peers::limits pace_keeper::limits() const {
 }
 
 void pace_keeper::on_ring(protocol::ring_ptr ring) {
+  for (const auto& m : ring_->members)
+    if (ring->find(m.id) == nullptr)
+      judge_.forget(m.id);
   ring_ = std::move(ring);
   const auto* own = ring_->find(env_->self);
   std::set<node_id> voters, remote;

@@ -38,7 +38,8 @@ bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
 
 bool tombstone_gc::is_first_owner(vnode_id id) const {
   const auto& ring = vnodes_.ring();
-  const auto& row = ring.owners[id.partition];
+  auto kept = ring.kept.find(id);
+  const auto& row = kept != ring.kept.end() ? kept->second : ring.owners[id.partition];
   auto first = std::find_if(row.begin(), row.end(), [&ring](node_id x) { return !ring.is_fenced(x); });
   return first != row.end() && *first == env_->self;
 }

@@ -12,10 +12,19 @@ namespace {
 
 using commands::collection_support;
 
+/// Calls `visit` with each version whose speakers are remembered, and the name of a meta record of them.
+template <class Visit>
+void for_each_record(Visit visit) {
+  for (const auto& format : protocol::stored_formats)
+    visit(format.first_version, format.members_record);
+  visit(first_with_partial_vacating, "members-with-partial-vacating");
+}
+
 /// The members that are not known to speak this version.
 std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t version) {
   // All members could read such a ring. A node that has joined later may never meet the vacated ones.
-  if (version <= first_with_sites && (st.ring().uses_sites() || st.ring().uses_sharding_jobs()))
+  if ((version <= first_with_sites && (st.ring().uses_sites() || st.ring().uses_sharding_jobs())) ||
+      (version <= first_with_partial_vacating && st.ring().uses_partial_vacating()))
     return {};
   std::vector<node_id> behind;
   for (const auto& m : st.ring().members)
@@ -49,26 +58,26 @@ protocol::format_state state_of_format(const ring_manager_state& st, const proto
 
 std::map<uint16_t, std::set<node_id>> load_upgraded(const storage::store& store) {
   std::map<uint16_t, std::set<node_id>> all;
-  for (const auto& format : protocol::stored_formats) {
-    auto stored = store.get_meta(format.members_record).object.value_or("");
-    auto& nodes = all[format.first_version];
+  for_each_record([&](uint16_t version, const char* record) {
+    auto stored = store.get_meta(record).object.value_or("");
+    auto& nodes = all[version];
     for (protocol::byte_reader in{stored}; in.ok() && in.left() > 0;)
       nodes.insert(static_cast<node_id>(in.varint()));
-  }
+  });
   return all;
 }
 
 void note_version(ring_manager_state& st, node_id node, uint16_t version) {
   auto batch = st.store->make_batch();
-  for (const auto& format : protocol::stored_formats) {
-    auto& nodes = st.upgraded[format.first_version];
-    if (version >= format.first_version ? !nodes.insert(node).second : nodes.erase(node) == 0)
-      continue;
+  for_each_record([&](uint16_t first_version, const char* record) {
+    auto& nodes = st.upgraded[first_version];
+    if (version >= first_version ? !nodes.insert(node).second : nodes.erase(node) == 0)
+      return;
     std::string bytes;
     for (auto known : nodes)
       protocol::byte_writer{bytes}.varint(to_index(known));
-    batch->put_meta(format.members_record, bytes);
-  }
+    batch->put_meta(record, bytes);
+  });
   if (batch->operations() > 0)
     st.note_write(st.store->write(*batch));
 }

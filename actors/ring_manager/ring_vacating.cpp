@@ -9,15 +9,19 @@ namespace crema {
 namespace {
 
 /// Heartbeats do not carry a peer's reserve, so it is taken to equal this node's.
-std::map<node_id, uint64_t> room_for_copies(const ring_manager_state& st) {
+void add_disks(const ring_manager_state& st, protocol::vacating_facts& facts) {
   const auto& disks = st.env->shared->disks;
-  std::map<node_id, uint64_t> room;
-  for (const auto& [node, x] : st.measured.usage)
-    if (disks.level_of(node) != protocol::disk_level::ample)
-      room[node] = 0;
-    else if (x.disk_free != 0)
-      room[node] = protocol::bytes_until_low(x.disk_free, disks.own_state().reserve, x.stored);
-  return room;
+  for (const auto& m : st.ring().members) {
+    auto level = m.id == st.env->self ? disks.own() : disks.level_of(m.id);
+    auto used = st.measured.usage.find(m.id);
+    if (level >= protocol::disk_level::full)
+      facts.full.insert(m.id);
+    if (level != protocol::disk_level::ample)
+      facts.room[m.id] = 0;
+    else if (used != st.measured.usage.end() && used->second.disk_free != 0)
+      facts.room[m.id] =
+          protocol::bytes_until_low(used->second.disk_free, disks.own_state().reserve, used->second.stored);
+  }
 }
 
 protocol::vacating_outlook outlook_of(ring_manager_state& st) {
@@ -25,14 +29,13 @@ protocol::vacating_outlook outlook_of(ring_manager_state& st) {
   auto own = protocol::fitness_of(!shared->condition.fault().why.empty(), shared->leases.leaves(st.env->self));
   protocol::vacating_facts facts{protocol::vacate_after(st.ring(), st.env->config.vacate_after),
                                  st.vacating.watch->update(st.ring(), own, st.now())};
-  auto may_move = [&facts](const protocol::member& m) {
-    return m.is_vacated() ? facts.seen.fit_for.count(m.id) > 0
-                          : facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0;
-  };
-  if (std::any_of(st.ring().members.begin(), st.ring().members.end(),
-                  may_move)) { // The sizes take a pass over the ring.
-    facts.room = room_for_copies(st);
+  if (protocol::may_plan_vacating(st.ring(), facts)) { // The sizes take a pass over the ring.
+    add_disks(st, facts);
+    for (const auto& [index, report] : st.sizes->reports())
+      facts.reported_in[static_cast<node_id>(index)] = report.epoch_voted;
     facts.too_old = too_old_for_settings(st, first_with_sites, "vacating needs");
+    // Anti-entropy and the tools still look owners up by N, and would miss kept rows.
+    facts.too_old_for_parts = "this release vacates a member only as a whole";
     facts.plan = given_to_force(st).plan;
   }
   return protocol::plan_vacating(st.ring(), facts);
@@ -64,10 +67,10 @@ void watch_absences(ring_manager_self self) {
   st.vacating.is_blocked = outlook.is_blocked;
   if (!outlook.step)
     st.vacating.due.reset();
-  // Old sizes may be what blocks a plan.
-  auto is_due = outlook.step
-                    ? st.vacating.due.waited(st.now()) >= turn(st)
-                    : outlook.is_blocked && turn(st).count() == 0 && st.now() >= st.vacating.surveyed + survey_interval;
+  // Old reports may be what blocks a plan, or may hide that a move cannot end.
+  auto needs_reports = outlook.is_blocked || (st.ring().joint() && !st.vacating.notes.empty());
+  auto is_due = outlook.step ? st.vacating.due.waited(st.now()) >= turn(st)
+                             : needs_reports && st.now() >= st.vacating.surveyed + survey_interval + 10 * turn(st);
   if (!is_due || st.found_no_majority_just_now())
     return;
   st.vacating.surveyed = st.now();

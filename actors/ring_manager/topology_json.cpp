@@ -21,6 +21,7 @@ const char* to_string(protocol::member_state state) {
   case protocol::member_state::gone:
     return "gone";
   case protocol::member_state::vacated:
+  case protocol::member_state::returned:
     return "vacated";
   }
   return "?";
@@ -69,6 +70,23 @@ nlohmann::json job_json(const protocol::ring& ring, const protocol::topology_sta
 protocol::node_usage usage_of(const std::map<node_id, protocol::node_usage>& usage, node_id node) {
   auto found = usage.find(node);
   return found != usage.end() ? found->second : protocol::node_usage{};
+}
+
+/// Adds the partitions that members have only by kept rows.
+void count_kept(const protocol::kept_rows& kept, const protocol::ring_table& table, std::map<node_id, size_t>& counts) {
+  std::set<std::pair<partition_id, node_id>> seen;
+  for (const auto& [vnode, row] : kept)
+    for (auto node : row)
+      if (const auto& common = table[vnode.partition]; std::count(common.begin(), common.end(), node) == 0)
+        counts[node] += seen.emplace(vnode.partition, node).second ? 1 : 0;
+}
+
+nlohmann::json kept_json(const protocol::ring& ring) {
+  auto rows = nlohmann::json::array();
+  for (const auto& [vnode, row] : ring.kept)
+    if (const auto& b = *ring.find_bucket(vnode.bucket); b.stage == protocol::bucket_stage::serving)
+      rows.push_back({{"bucket", b.name}, {"partition", vnode.partition}, {"owners", table_json(ring, {row}).at(0)}});
+  return rows;
 }
 
 } // namespace
@@ -157,6 +175,9 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
   for (const auto& row : protocol::rows_in_use(ring, next))
     for (auto o : row)
       ++is_to_own[o];
+  count_kept(ring.kept, owners, owns);
+  if (ring.joint())
+    count_kept(ring.kept_beside, next, is_to_own);
   auto epoch_of = [&state](node_id node) {
     auto x = state.progress.find(node);
     return x != state.progress.end() ? x->second.epoch : 0;
@@ -197,6 +218,7 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
           {"groups", std::move(groups)},
           {"owners", table_json(ring, owners)},
           {"next", table_json(ring, next)},
+          {"kept", kept_json(ring)},
           {"partitions_in_use", protocol::partitions_in_use(ring)},
           {"job", job_json(ring, state, bytes, pace)},
           {"buckets", std::move(buckets)}};

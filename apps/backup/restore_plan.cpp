@@ -57,6 +57,8 @@ std::vector<std::string> fit_copies_per_zone(json& settings, const std::vector<p
   b.zones.n_per_zone = static_cast<uint32_t>(number_in(settings, "n_per_zone"));
   protocol::derive_zone_numbers(b, members);
   auto obstacle = protocol::obstacle_in_zones(b.zones.n_per_zone, members);
+  if (!obstacle)
+    obstacle = protocol::obstacle_in_vacated(b.zones.n_per_zone, members);
   auto usual = std::min(usual_copies, nodes);
   if (obstacle || (b.n < usual && protocol::copies_by_zone(1, members).size() == 1)) {
     for (const auto* field : {"n_per_zone", "r", "w", "min_in_sync"})

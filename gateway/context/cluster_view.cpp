@@ -63,7 +63,7 @@ cluster_view view_of(const protocol::ring& ring) {
     view.groups.push_back(g.name);
   for (const auto& b : ring.buckets)
     if (b.in_one_partition)
-      for (auto node : ring.owners_of(b.partition_of({}, ring.partitions()), b.n))
+      for (auto node : ring.owners_of(b.partition_of({}, ring.partitions()), b))
         view.whole_owners[b.id].push_back(node);
   const auto& bucket = view.default_bucket();
   view.copies = bucket.n != protocol::whole_group ? bucket.n : 1;
@@ -77,7 +77,7 @@ cluster_view view_of(const protocol::ring& ring) {
     auto partition = bucket.in_one_partition
                          ? bucket.partition_of({}, ring.partitions())
                          : static_cast<partition_id>(p * bucket.partition_count(ring.partitions()) / ring.partitions());
-    auto owners = ring.owners_of(partition, bucket.n);
+    auto owners = ring.owners_of(partition, bucket);
     if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
       std::stable_partition(owners.begin(), owners.end(), [&](node_id o) { return o == roles->second.primary; });
     for (uint32_t i = 0; i < view.copies; ++i) // While there are too few members, one stands there several times.

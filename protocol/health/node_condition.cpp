@@ -163,7 +163,7 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
   auto able = bucket.has_primaries() ? facts.able(ring) : fit_members(facts);
   copy_counts worst;
   for (auto partition : partitions_in_use(ring, bucket)) {
-    auto holders = ring.owners_of(partition, bucket.n);
+    auto holders = ring.owners_of(partition, bucket);
     auto wanted = holders.size();
     if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
       holders.assign(roles->second.in_sync.begin(), roles->second.in_sync.end());

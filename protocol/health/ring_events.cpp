@@ -12,9 +12,8 @@ std::vector<event> events_between(const ring& before, const ring& after, node_id
   if (me == nullptr)
     return events;
   if (const auto* was = before.find(self); me->votes() && (was == nullptr || !was->votes()))
-    events.push_back(
-        {event_kind::topology,
-         me->name + (was != nullptr && was->is_vacated() ? " is no longer vacated" : " has joined the cluster")});
+    events.push_back({event_kind::topology,
+                      me->name + (was != nullptr && was->is_vacated() ? " votes again" : " has joined the cluster")});
   if (auto step = sharding_step_in_words(before, after); !step.empty())
     events.push_back({event_kind::topology, std::move(step)});
 

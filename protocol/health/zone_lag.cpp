@@ -13,7 +13,7 @@ void zone_lag::on_ring(const ring& known, time now) {
   for (const auto& [vnode, roles] : known.roles)
     if (const auto* b = known.find_bucket(vnode.bucket))
       for (auto node : owners_to_be(known, vnode))
-        if (roles.in_sync.count(node) == 0 && known.owns(node, vnode.partition, b->n))
+        if (roles.in_sync.count(node) == 0 && known.owns(node, vnode.partition, *b))
           ++not_in_sync_[node].replicas;
   for (auto& [node, x] : not_in_sync_)
     x.since = before.count(node) > 0 ? before[node].since : now;

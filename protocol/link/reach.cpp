@@ -60,7 +60,7 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
   if (bucket.sloppy && up.size() >= enough) // Others stand in for owners.
     return true;
   for (uint32_t p = 0; p < ring.partitions(); ++p) {
-    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket.n);
+    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
     auto zone = reach_in_zone(ring, bucket, owners, up, from);
     if (auto live = count_up(owners, up); (live >= bucket.r && zone.reads) || (live >= bucket.w && zone.writes))
       return true;
@@ -78,7 +78,7 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
     return false;
   uint32_t served = 0;
   for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p) {
-    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket.n);
+    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
     auto zone = reach_in_zone(ring, bucket, owners, up, from);
     served += count_up(owners, up) >= (bucket.sloppy ? 1 : needed) && zone.reads && zone.writes ? 1 : 0;
   }

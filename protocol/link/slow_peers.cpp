@@ -19,12 +19,6 @@ std::string delay_in_words(std::chrono::nanoseconds x) {
 
 } // namespace
 
-void slow_peers::set_voters(std::set<node_id> voters) {
-  for (auto node : std::exchange(voters_, std::move(voters)))
-    if (voters_.count(node) == 0)
-      peers_.erase(node);
-}
-
 void slow_peers::on_linked(node_id node, uint64_t incarnation) {
   auto& p = peers_[node];
   if (p.incarnation != incarnation)

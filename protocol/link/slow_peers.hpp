@@ -57,7 +57,9 @@ public:
   slow_peers(node_id self, const limits& given) : self_(self), limits_(given) {}
 
   void set_limits(const limits& given) { limits_ = given; }
-  void set_voters(std::set<node_id> voters);
+  void set_voters(std::set<node_id> voters) { voters_ = std::move(voters); }
+  /// Called when the node is no member any more.
+  void forget(node_id node) { peers_.erase(node); }
   /// Names the members of other zones.
   void set_remote(std::set<node_id> nodes) { remote_ = std::move(nodes); }
   /// A verdict outlasts the connection, because slow links also break. It ends with the peer's process.

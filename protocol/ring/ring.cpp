@@ -33,33 +33,56 @@ const member* ring::find(std::string_view name) const {
 
 namespace {
 
-std::vector<node_id> first_of(const ring_table& table, partition_id partition, uint32_t n) {
-  if (partition >= table.size())
-    return {};
-  const auto& all = table[partition];
-  return {all.begin(), all.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(n, all.size()))};
+/// The part of a row that holds a bucket.
+struct places {
+  const node_id *begin = nullptr, *end = nullptr;
+
+  places(const ring_table& table, const kept_rows& kept, partition_id partition, std::optional<bucket_id> bucket,
+         uint32_t n) {
+    if (partition >= table.size())
+      return;
+    auto own = bucket ? kept.find({*bucket, partition}) : kept.end();
+    const auto& row = own != kept.end() ? own->second : table[partition];
+    begin = row.data();
+    end = begin + std::min<size_t>(n, row.size());
+  }
+
+  bool has(node_id node) const { return std::find(begin, end, node) != end; }
+  std::vector<node_id> all() const { return {begin, end}; }
+};
+
+places owner_places(const ring& x, partition_id partition, copies n) {
+  return {x.owners, x.kept, partition, n.of, n.now};
+}
+
+places next_places(const ring& x, partition_id partition, copies n) {
+  return {x.next, x.kept_beside, partition, n.of, n.beside};
 }
 
 bool has(const std::vector<node_id>& nodes, node_id node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
-bool is_first_of(const ring_table& table, partition_id partition, uint32_t n, node_id node) {
-  if (partition >= table.size())
-    return false;
-  const auto& all = table[partition];
-  auto end = all.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(n, all.size()));
-  return std::find(all.begin(), end, node) != end;
-}
-
 } // namespace
 
-std::vector<node_id> ring::owners_of(partition_id partition, uint32_t n) const {
-  return first_of(owners, partition, n);
+std::vector<node_id> ring::owners_of(partition_id partition, copies n) const {
+  return owner_places(*this, partition, n).all();
 }
 
-bool ring::owns(node_id node, partition_id partition, uint32_t n) const {
-  return is_first_of(owners, partition, n, node);
+bool ring::owns(node_id node, partition_id partition, copies n) const {
+  return owner_places(*this, partition, n).has(node);
+}
+
+std::vector<node_id> ring::owners_beside(partition_id partition, copies n) const {
+  return places{joint() ? next : former, kept_beside, partition, n.of, n.beside}.all();
+}
+
+bool ring::keeps_rows_of(bucket_id id) const {
+  auto has_row = [id](const kept_rows& rows) {
+    auto first = rows.lower_bound({id, 0});
+    return first != rows.end() && first->first.bucket == id;
+  };
+  return has_row(kept) || has_row(kept_beside);
 }
 
 bool ring::is_vacated(node_id id) const {
@@ -98,29 +121,26 @@ const replica_group* ring::group_of(node_id node) const {
 }
 
 std::vector<node_id> ring::also_written(partition_id partition, copies n) const {
-  auto others = first_of(joint() ? next : former, partition, n.beside);
-  auto known = [&](node_id x) { return is_first_of(owners, partition, n.now, x); };
-  auto same = !n.change && others.size() == std::min<size_t>(n.now, owners[partition].size()) &&
-              std::all_of(others.begin(), others.end(), known);
+  auto others = owners_beside(partition, n);
+  auto present = owner_places(*this, partition, n);
+  auto same = !n.change && std::is_permutation(others.begin(), others.end(), present.begin, present.end);
   return same ? std::vector<node_id>{} : others;
 }
 
 std::vector<node_id> ring::holders_of(partition_id partition, copies n) const {
-  auto all = owners_of(partition, n.now);
-  for (auto node : first_of(next, partition, n.beside))
+  auto all = owners_of(partition, n);
+  for (auto node : next_places(*this, partition, n).all())
     if (!has(all, node))
       all.push_back(node);
   return all;
 }
 
 bool ring::holds(node_id node, partition_id partition, copies n) const {
-  return owns(node, partition, n.now) || is_first_of(next, partition, n.beside, node);
+  return owns(node, partition, n) || next_places(*this, partition, n).has(node);
 }
 
 std::vector<node_id> ring::preference_list(partition_id partition, copies n) const {
-  const auto& row = owners.at(partition);
-  std::vector<node_id> list(row);
-  list.resize(std::min<size_t>(n.now, row.size()));
+  auto list = owners_of(partition, n);
   list.reserve(members.size());
   // Every node must come to the same order: it is a function of ids alone, the same on every machine and release.
   std::vector<std::pair<uint64_t, node_id>> fallbacks;
@@ -150,7 +170,7 @@ void note_named(const ring& before, ring& next) {
 bool ring::has_placement_of(const ring& other) const {
   auto fields = [](const ring& x) {
     return std::tie(x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners, x.next,
-                    x.former, x.since, x.job, x.last_vacating, x.hidden, x.sharding);
+                    x.former, x.since, x.job, x.last_vacating, x.hidden, x.sharding, x.kept, x.kept_beside);
   };
   return fields(*this) == fields(other);
 }
@@ -178,6 +198,13 @@ bool ring::uses_sites() const {
          std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_zone_settings(); });
 }
 
+bool ring::uses_partial_vacating() const {
+  auto has_returned = [](const std::vector<member>& all) {
+    return std::any_of(all.begin(), all.end(), [](const member& m) { return m.state == member_state::returned; });
+  };
+  return !kept.empty() || !kept_beside.empty() || has_returned(members) || (job && has_returned(job->members_before));
+}
+
 bool ring::uses_sharding_jobs() const {
   return !hidden.empty() ||
          std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.predecessor.has_value(); });
@@ -187,6 +214,7 @@ bool ring::is_readable_by(uint16_t version) const {
   auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
   return (settings.empty() || version >= first_with_collections) && (!uses_sites() || version >= first_with_sites) &&
          (!uses_sharding_jobs() || version >= first_with_sharding_jobs) &&
+         (!uses_partial_vacating() || version >= first_with_partial_vacating) &&
          (!orders_pipelines() || version >= first_with_transactions) &&
          (!uses_eviction() || version >= first_with_eviction) &&
          (version >= first_with_convergent_types ||

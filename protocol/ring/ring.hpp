@@ -26,6 +26,7 @@ enum class member_state : uint8_t {
   gone = 3,    ///< An operator said that its process is gone for good: like leaving, but nobody waits for it.
   /// It was absent for too long, and has lost its places and its vote. It keeps its data, and may return at any time.
   vacated = 4,
+  returned = 5, ///< It is vacated, but is back and votes again. Since message version 32.
 };
 
 struct member {
@@ -43,10 +44,13 @@ struct member {
 
   /// True if it is to own partitions.
   bool stays() const { return state == member_state::full || state == member_state::joining; }
-  bool is_vacated() const { return state == member_state::vacated; }
+  bool is_vacated() const { return state == member_state::vacated || state == member_state::returned; }
   /// True if it is no member any more once the change has settled.
   bool departs() const { return state == member_state::leaving || state == member_state::gone; }
-  bool votes() const { return state == member_state::full || state == member_state::leaving; } ///< On the next epoch.
+  /// True if it votes on the next epoch.
+  bool votes() const {
+    return state == member_state::full || state == member_state::leaving || state == member_state::returned;
+  }
   friend bool operator==(const member& a, const member& b) {
     return std::tie(a.id, a.name, a.host, a.zone, a.weight, a.peer_port, a.resp_port, a.directory, a.state, a.named) ==
                std::tie(b.id, b.name, b.host, b.zone, b.weight, b.peer_port, b.resp_port, b.directory, b.state,
@@ -112,6 +116,8 @@ struct sharding_job {
 /// owners[p] = the nodes that own partition p, most preferred first, all distinct. A bucket with a smaller N uses the
 /// first N.
 using ring_table = std::vector<std::vector<node_id>>;
+/// The owners of single vnodes that could not follow their partition's row (docs/internals/sites.md, "Vacating").
+using kept_rows = std::map<vnode_id, std::vector<node_id>>;
 
 /// Deals partitions to members. Pure and deterministic; independent of the order of `members`.
 ///
@@ -170,6 +176,8 @@ struct ring {
   ring_table next;             ///< Empty, unless joint.
   ring_table former;           ///< Empty, or of as many partitions.
   std::vector<uint64_t> since; ///< By partition: the epoch in which its owners, next or former were last changed.
+  kept_rows kept;              ///< Exceptions to `owners`.
+  kept_rows kept_beside;       ///< Exceptions to `next` or `former`. Empty if there is neither.
   std::optional<topology_job> job;
   std::optional<sharding_job> sharding;
   /// Of strong buckets: who serves a partition, and who may take over (protocol/topology/topology_roles.hpp).
@@ -189,6 +197,8 @@ struct ring {
   bool orders_pipelines() const;
   /// True if a bucket has a setting for zones, or a member is or was vacated, or is fenced.
   bool uses_sites() const;
+  /// True if it has kept rows, or a vacated member that votes.
+  bool uses_partial_vacating() const;
   /// True if a bucket is being sharded, or has been.
   bool uses_sharding_jobs() const;
   /// False if a node with this message version could not read the settings, or the data that they allow.
@@ -214,8 +224,12 @@ struct ring {
   uint64_t since_of(partition_id partition) const { return partition < since.size() ? since[partition] : 0; }
 
   /// Who is read: the first `n` owners of `partition`, or all there are.
-  std::vector<node_id> owners_of(partition_id partition, uint32_t n) const;
-  bool owns(node_id node, partition_id partition, uint32_t n) const;
+  std::vector<node_id> owners_of(partition_id partition, copies n) const;
+  bool owns(node_id node, partition_id partition, copies n) const;
+  /// The next or the former owners. Empty if there are neither.
+  std::vector<node_id> owners_beside(partition_id partition, copies n) const;
+  /// True if the bucket has a kept row, in either table.
+  bool keeps_rows_of(bucket_id id) const;
   /// Of whom writes need a quorum too, beside owners_of(): the owners to be, or those that were. Empty: of nobody, also
   /// where they are the same nodes, of whom as many must answer.
   std::vector<node_id> also_written(partition_id partition, copies n) const;

@@ -19,10 +19,13 @@ constexpr uint8_t format_budgets = 8;     // With the budgets of buckets, and al
 constexpr uint8_t format_pipelines = 9;   // With ordered_pipelines, and all that 8 has. Message version 30.
 constexpr uint8_t format_sites = 10;      // With zone settings and vacating, and all that 9 has. Message version 31.
 constexpr uint8_t format_sharding = 11;   // With sharding jobs, and all that 10 has. Message version 31.
+constexpr uint8_t format_kept = 12; // With kept rows and returned members, and all that 11 has. Message version 32.
 
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
   auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (x.uses_partial_vacating())
+    return format_kept;
   if (x.uses_sharding_jobs())
     return format_sharding;
   if (x.uses_sites())
@@ -46,6 +49,17 @@ void write_table(byte_writer& out, const ring_table& table) {
     out.varint(owners.size());
     for (auto o : owners)
       out.varint(to_index(o));
+  }
+}
+
+void write_kept(byte_writer& out, const kept_rows& rows) {
+  out.varint(rows.size());
+  for (const auto& [vnode, row] : rows) {
+    out.be16(vnode.bucket);
+    out.be16(vnode.partition);
+    out.varint(row.size());
+    for (auto node : row)
+      out.varint(to_index(node));
   }
 }
 
@@ -219,6 +233,24 @@ bool read_other_table(byte_reader& in, const ring& x, ring_table& table) {
   return in.ok() && (partitions == 0 || partitions == x.partitions()) && read_table(in, x, partitions, table);
 }
 
+/// @returns false if a row is malformed, or belongs to no vnode.
+bool read_kept(byte_reader& in, const ring& x, kept_rows& rows) {
+  for (auto count = in.varint(); count > 0 && in.ok(); --count) {
+    vnode_id vnode{in.be16(), in.be16()};
+    ring_table one;
+    if (!read_table(in, x, 1, one) || x.find_bucket(vnode.bucket) == nullptr || vnode.partition >= x.partitions())
+      return false;
+    rows[vnode] = std::move(one.front());
+  }
+  return in.ok();
+}
+
+member_state last_state_of(uint8_t its_format) {
+  if (its_format >= format_kept)
+    return member_state::returned;
+  return its_format >= format_sites ? member_state::vacated : member_state::gone;
+}
+
 bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& members) {
   auto count = in.varint();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
@@ -233,7 +265,7 @@ bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& memb
       m.resp_port = in.be16();
       m.directory = in.u64();
       auto state = in.u8();
-      if (state > static_cast<uint8_t>(its_format >= format_sites ? member_state::vacated : member_state::gone))
+      if (state > static_cast<uint8_t>(last_state_of(its_format)))
         return false;
       m.state = static_cast<member_state>(state);
       m.named = in.varint();
@@ -371,6 +403,8 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
     x.settings = ring_settings::read(in);
   if (its_format >= format_sites)
     x.last_vacating = in.varint();
+  if (its_format >= format_kept && !(read_kept(in, x, x.kept) && read_kept(in, x, x.kept_beside)))
+    return false;
   if (in.u8() == 0)
     return in.ok();
   x.job.emplace();
@@ -422,6 +456,10 @@ std::string encode_ring(const ring& x) {
     x.settings.write(out);
   if (its_format >= format_sites)
     out.varint(x.last_vacating);
+  if (its_format >= format_kept) {
+    write_kept(out, x.kept);
+    write_kept(out, x.kept_beside);
+  }
   out.u8(x.job ? 1 : 0);
   if (!x.job)
     return bytes;
@@ -439,7 +477,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_sharding))
+  if (its_format != format_first && (its_format < format || its_format > format_kept))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

@@ -67,16 +67,21 @@ std::optional<zone_obstacle> obstacle_in_zones(uint32_t n_per_zone, const std::v
   if (auto n = sum_over_zones(copies); n > copies_max)
     return zone_obstacle{"would keep " + std::to_string(n) + " copies in all zones together",
                          "up to " + std::to_string(copies_max)};
+  for (const auto& m : members)
+    if (!m.departs() && m.zone.empty() && copies.size() > 1)
+      return zone_obstacle{"needs the zone of " + m.name + ", which has none", "a zone for each node, or for none"};
+  return std::nullopt;
+}
+
+std::optional<zone_obstacle> obstacle_in_vacated(uint32_t n_per_zone, const std::vector<member>& members) {
+  auto copies = copies_by_zone(n_per_zone, members);
   counts_by_zone staying;
   for (const auto& m : members)
     staying[m.zone] += m.stays() ? 1 : 0;
-  for (const auto& m : members) {
-    if (!m.departs() && m.zone.empty() && copies.size() > 1)
-      return zone_obstacle{"needs the zone of " + m.name + ", which has none", "a zone for each node, or for none"};
+  for (const auto& m : members)
     if (m.is_vacated() && staying[m.zone] < copies[m.zone])
       return zone_obstacle{"needs a copy on " + m.name + ", which is vacated",
                            "after it has returned, or with its removal"};
-  }
   return std::nullopt;
 }
 
@@ -89,10 +94,11 @@ std::optional<zone_obstacle> obstacle_in_table(const quorums& numbers, const rin
     auto placed = owners_by_zone(table[p], numbers.n, members);
     for (const auto& [zone, count] : promised)
       if (placed[zone] < count)
-        return zone_obstacle{"cannot be kept: partition " + std::to_string(p) + " would have " +
-                                 std::to_string(placed[zone]) + " of " + std::to_string(count) + " copies in zone \"" +
-                                 zone + "\"",
-                             "zones with a host for each copy, also within each replica group"};
+        return obstacle_in_vacated(numbers.zones.n_per_zone, members)
+            .value_or(zone_obstacle{"cannot be kept: partition " + std::to_string(p) + " would have " +
+                                        std::to_string(placed[zone]) + " of " + std::to_string(count) +
+                                        " copies in zone \"" + zone + "\"",
+                                    "zones with a host for each copy, also within each replica group"});
   }
   return std::nullopt;
 }

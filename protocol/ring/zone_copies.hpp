@@ -29,8 +29,10 @@ void derive_zone_numbers(bucket& b, const std::vector<member>& members);
 struct zone_obstacle {
   std::string what, allowed;
 };
-/// Checks the members alone: the sum of the copies, missing zones, and vacated members.
+/// Checks the members alone: the sum of the copies, and missing zones.
 std::optional<zone_obstacle> obstacle_in_zones(uint32_t n_per_zone, const std::vector<member>& members);
+/// Names a vacated member without which its zone has too few nodes for new copies.
+std::optional<zone_obstacle> obstacle_in_vacated(uint32_t n_per_zone, const std::vector<member>& members);
 /// Rule S2: every row must have the promised copies in every zone. @pre as for owners_by_zone().
 std::optional<zone_obstacle> obstacle_in_table(const quorums& numbers, const ring_table& table,
                                                const std::vector<member>& members);

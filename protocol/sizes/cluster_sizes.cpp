@@ -15,7 +15,7 @@ report_rank rank_of_reporter(const ring& now, node_id node, vnode_id vnode) {
     return found->second.in_sync.count(node) > 0 ? report_rank::replica : report_rank::unusable;
   }
   const auto* b = now.find_bucket(vnode.bucket);
-  return b != nullptr && now.owns(node, vnode.partition, b->n) ? report_rank::replica : report_rank::unusable;
+  return b != nullptr && now.owns(node, vnode.partition, *b) ? report_rank::replica : report_rank::unusable;
 }
 
 } // namespace
@@ -57,7 +57,7 @@ std::map<node_id, uint64_t> bytes_owned(const ring& now, const bytes_by_vnode& b
   std::map<node_id, uint64_t> owned;
   for (const auto& [vnode, size] : bytes)
     if (const auto* b = now.find_bucket(vnode.bucket))
-      for (auto owner : now.owners_of(vnode.partition, b->n))
+      for (auto owner : now.owners_of(vnode.partition, *b))
         owned[owner] += size;
   return owned;
 }

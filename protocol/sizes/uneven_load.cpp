@@ -46,7 +46,7 @@ std::vector<std::string> uneven_data(const ring& known, const cluster_sizes& siz
     const auto& owner = *known.find(known.owners[partition].front());
     auto bytes = size->second.bytes;
     if (bytes >= bytes_min && 2 * bytes > owned[owner.id] && fullness(owner) > 2 * fullness(*emptiest) &&
-        !known.owns(emptiest->id, partition, b.n))
+        !known.owns(emptiest->id, partition, b))
       notes.push_back("bucket " + b.name + " has " + bytes_in_words(bytes) + " in one partition, so " + owner.name +
                       " is much fuller than " + emptiest->name + ": `crema ctl bucket shard " + std::to_string(b.db) +
                       "` spreads it over all nodes");

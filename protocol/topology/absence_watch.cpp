@@ -10,19 +10,29 @@ namespace crema::protocol {
 
 namespace {
 
-std::string outage_of_zone(const ring& known, const std::set<node_id>& present) {
+/// The zones of several nodes that have lost most of them. Members that are already given up do not count, and a node
+/// that is joining a zone shows that its site works.
+std::set<std::string> zones_in_outage(const ring& known, const std::set<node_id>& present) {
   struct tally {
     size_t members = 0, absent = 0;
+    bool has_newcomer = false;
   };
   std::map<std::string, tally> zones;
   for (const auto& m : known.members) {
-    ++zones[m.zone].members;
-    zones[m.zone].absent += 1 - present.count(m.id);
+    auto& zone = zones[m.zone];
+    auto is_present = present.count(m.id) > 0;
+    zone.has_newcomer = zone.has_newcomer || (is_present && m.state == member_state::joining);
+    if (is_present || !(m.is_vacated() || m.state == member_state::gone)) {
+      ++zone.members;
+      zone.absent += is_present ? 0 : 1;
+    }
   }
+  std::set<std::string> out;
   for (const auto& [name, x] : zones)
-    if (zones.size() > 1 && x.members > 1 && 2 * x.absent > x.members && !planted(bug::site_is_vacated))
-      return "zone \"" + name + "\" has lost most of its nodes, and the outage of a site moves nothing";
-  return {};
+    if (zones.size() > 1 && x.members > 1 && 2 * x.absent > x.members && !x.has_newcomer &&
+        !planted(bug::site_is_vacated))
+      out.insert(name);
+  return out;
 }
 
 } // namespace
@@ -42,7 +52,7 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
   std::map<node_id, fitness> heard{{self_, own}};
   std::set<node_id> present{self_};
   for (const auto& [node, x] : heartbeats_) {
-    if (now - x.at > silence_max_)
+    if (now - x.at > silence_max_ || x.state == fitness::slow)
       continue;
     heard[node] = x.state;
     present.insert(node);
@@ -54,18 +64,23 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
     if (state == fitness::unfit)
       present.erase(node);
   auto can_vote = [&](node_id x) { return heard.count(x) > 0 && present.count(x) > 0; };
-  auto has_majority = cure_of_minority(known, can_vote).empty();
-  seen_.outage = has_majority ? outage_of_zone(known, present) : "this node reaches no majority";
+  seen_.has_majority = cure_of_minority(known, can_vote).empty();
+  auto outages = zones_in_outage(known, present);
   auto extended = [passed, pause_max](const std::map<node_id, time>& times, node_id node) {
     auto found = times.find(node);
     return found != times.end() && passed <= pause_max ? found->second + passed : time{};
   };
-  for (const auto& m : known.members)
-    if (present.count(m.id) == 0)
-      seen_.absent_for[m.id] =
-          seen_.outage.empty() && before.outage.empty() ? extended(before.absent_for, m.id) : time{};
-    else if (heard.count(m.id) > 0 && heard[m.id] == fitness::fit)
+  for (const auto& m : known.members) {
+    if (present.count(m.id) == 0) {
+      if (outages.count(m.zone) > 0)
+        seen_.in_outage.insert(m.id);
+      auto outage_ends = before.in_outage.count(m.id) > seen_.in_outage.count(m.id);
+      auto accrues = seen_.has_majority && before.has_majority && !outage_ends;
+      seen_.absent_for[m.id] = accrues ? extended(before.absent_for, m.id) : time{};
+    } else if (heard.count(m.id) > 0 && heard[m.id] == fitness::fit) {
       seen_.fit_for[m.id] = extended(before.fit_for, m.id);
+    }
+  }
   return seen_;
 }
 

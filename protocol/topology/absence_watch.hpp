@@ -1,8 +1,9 @@
 // For how long each member has been absent, or back and fit, as one node sees it (docs/internals/sites.md). A member
 // is absent while neither this node nor any peer that it hears has contact with it, or while it reports that it is
-// unfit.
+// unfit. A slow link is no contact.
 //
-// Invariant: absence accrues only while this node runs, hears a majority of fit voters, and sees no outage of a zone.
+// Invariant: absence accrues only while this node runs and hears a majority of fit voters. It starts again at the end
+// of the outage of the member's zone.
 #pragma once
 
 #include "protocol/ring/ring.hpp"
@@ -17,16 +18,20 @@ enum class fitness : uint8_t {
   fit,
   drained, ///< The member keeps its places, and gets no more.
   unfit,   ///< The member has a fault of its own, such as a hung disk, and counts as absent.
+  slow,    ///< The link to the member is slow, so its heartbeats count for nothing.
 };
 
-constexpr fitness fitness_of(bool has_fault, bool is_drained) {
-  return has_fault ? fitness::unfit : is_drained ? fitness::drained : fitness::fit;
+constexpr fitness fitness_of(bool has_fault, bool is_drained, bool is_slow = false) {
+  if (has_fault)
+    return fitness::unfit;
+  return is_slow ? fitness::slow : is_drained ? fitness::drained : fitness::fit;
 }
 
 struct attendance {
   std::map<node_id, std::chrono::nanoseconds> absent_for;
   std::map<node_id, std::chrono::nanoseconds> fit_for; ///< Only members that this node hears itself.
-  std::string outage{};                                ///< The reason why no absence accrues. Empty: it does.
+  std::set<node_id> in_outage{};                       ///< The absent members of zones that have lost most nodes.
+  bool has_majority = false;
 };
 
 class absence_watch {

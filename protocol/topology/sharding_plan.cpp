@@ -69,6 +69,8 @@ std::string obstacle_to_sharding(const ring& now, const bucket* source) {
            " is being sharded (allowed: one bucket at a time; see `crema ctl jobs --watch`)";
   if (now.job || now.joint() || !now.former.empty())
     return "a change of members is under way (allowed: after its end; see `crema ctl jobs --watch`)";
+  if (now.keeps_rows_of(source->id))
+    return "one of its copies waits for an absent member (allowed: after that member has returned, or was removed)";
   if (now.next_bucket == UINT16_MAX)
     return "there have been too many buckets in the life of this cluster (allowed: 64511 at run time)";
   return {};

@@ -165,8 +165,12 @@ std::string topology_draft::check(const ring& now) const {
       return m.name + ": weight " + std::to_string(m.weight) + " is out of range (allowed: 1 to " +
              std::to_string(weight_max) + ")";
   const auto& members_before = members_before_change(now);
-  auto before = std::count_if(members_before.begin(), members_before.end(), [](const member& m) { return m.stays(); });
-  if (stay.size() < n && static_cast<std::ptrdiff_t>(stay.size()) < before)
+  auto is_too_few = [&](auto counts) {
+    auto left = std::count_if(members.begin(), members.end(), counts);
+    return left < n && left < std::count_if(members_before.begin(), members_before.end(), counts);
+  };
+  // A vacated member may hold copies for which no other node is left.
+  if (is_too_few(std::mem_fn(&member::stays)) || is_too_few([](const member& m) { return !m.departs(); }))
     return "only " + count + " nodes would be left for " + std::to_string(n) +
            " owners of every partition (allowed: at least " + std::to_string(n) +
            " nodes: let others join or replace those that go, or keep fewer copies first)";

@@ -18,12 +18,38 @@ std::vector<node_id> other_row(const ring& x, const ring_table& table, size_t p)
   return p >= table.size() || table[p] == x.owners[p] ? std::vector<node_id>{} : table[p];
 }
 
+void drop_strangers(const ring& x, kept_rows& rows) {
+  for (auto own = rows.begin(); own != rows.end();) {
+    auto& row = own->second;
+    row.erase(std::remove_if(row.begin(), row.end(), [&x](node_id node) { return x.find(node) == nullptr; }),
+              row.end());
+    own = row.empty() || x.find_bucket(own->first.bucket) == nullptr ? rows.erase(own) : std::next(own);
+  }
+}
+
+/// Rule R1 for the vnodes that have a kept row in either ring.
+void note_kept_changes(const ring& now, ring& after) {
+  for (const auto* rows : {&now.kept, &now.kept_beside, &std::as_const(after).kept, &std::as_const(after).kept_beside})
+    for (const auto& own : *rows) {
+      auto p = own.first.partition;
+      const auto *was = now.find_bucket(own.first.bucket), *is = after.find_bucket(own.first.bucket);
+      if (was != nullptr && is != nullptr &&
+          (now.owners_of(p, *was) != after.owners_of(p, *is) ||
+           now.also_written(p, *was) != after.also_written(p, *is)))
+        after.since[p] = after.epoch;
+    }
+}
+
 } // namespace
 
 void review_buckets(const ring& now, ring& after) {
   review_sharding(now, after);
   for (auto x = after.roles.begin(); x != after.roles.end();)
     x = after.find_bucket(x->first.bucket) != nullptr ? std::next(x) : after.roles.erase(x);
+  if (!after.joint() && after.former.empty())
+    after.kept_beside.clear();
+  drop_strangers(after, after.kept);
+  drop_strangers(after, after.kept_beside);
 }
 
 ring as_next_epoch(const ring& now, ring after) {
@@ -43,6 +69,7 @@ ring as_next_epoch(const ring& now, ring after) {
                 other_row(now, now.former, p) == other_row(after, after.former, p);
     after.since[p] = same ? now.since_of(static_cast<partition_id>(p)) : after.epoch;
   }
+  note_kept_changes(now, after);
   return after;
 }
 

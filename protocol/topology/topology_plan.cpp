@@ -1,10 +1,12 @@
 #include "protocol/topology/topology_plan.hpp"
 
+#include "base/counted_noun.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/copysets.hpp"
 #include "protocol/ring/table_sections.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/sizes/byte_balance.hpp"
+#include "protocol/topology/kept_in_plans.hpp"
 #include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
@@ -234,11 +236,14 @@ ring settled(ring now) {
 }
 
 /// Rule S2. Hosts count more than zones when a table is dealt, a replacement deals none, and a group may lack a zone.
-std::string why_zones_lack_copies(const topology_draft& draft, const ring_table& next) {
+std::string why_zones_lack_copies(const ring& now, const topology_draft& draft, const ring_table& next,
+                                  const kept_rows& kept) {
   if (planted(bug::replace_ignores_zones) && !draft.replaced.empty())
     return {};
   for (const auto& b : draft.buckets)
-    if (auto obstacle = obstacle_in_table(b.present(), next, draft.members))
+    if (auto obstacle = b.zones.n_per_zone == 0
+                            ? std::nullopt
+                            : obstacle_in_table(b.present(), table_of_bucket(now, b, next, kept), draft.members))
       return "bucket " + b.name + ": n_per_zone " + obstacle->what +
              " (allowed: " + (draft.only_replaced ? "a plan with `+ rebalance`, and " : "") + obstacle->allowed + ")";
   return {};
@@ -265,7 +270,13 @@ std::string why_vacated_cannot_leave(const ring& now, const topology_draft& draf
 /// gives a share to vacated members that are back.
 std::vector<topology_change> with_needed_returns(const ring& now, std::vector<topology_change> changes,
                                                  const topology_state& state) {
-  auto is_allowed = [&now](const auto& x) { return std::holds_alternative<topology_draft>(draft_topology(now, x)); };
+  auto is_allowed = [&now](const auto& x) {
+    auto drafted = draft_topology(now, x);
+    const auto* draft = std::get_if<topology_draft>(&drafted);
+    return draft != nullptr && std::none_of(draft->buckets.begin(), draft->buckets.end(), [draft](const bucket& b) {
+             return obstacle_in_vacated(b.zones.n_per_zone, draft->members).has_value();
+           });
+  };
   auto is_removal = [](const topology_change& x) { return std::holds_alternative<remove_node>(x); };
   if (std::none_of(changes.begin(), changes.end(), is_removal) || is_allowed(changes))
     return changes;
@@ -320,7 +331,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
     next = balance_bytes(now, std::move(next), draft, given.bytes);
   if (given.wants_copysets)
     next = better_with_copysets(now, running, next, changes, draft, given.bytes).value_or(next);
-  if (auto why = why_zones_lack_copies(draft, next); !why.empty())
+  auto kept = rows_kept_by_plan(now, draft, next);
+  if (auto why = why_zones_lack_copies(now, draft, next, kept); !why.empty())
     return refused{why};
   auto buckets = on_their_way(settled(now), draft);
   if (next == running && draft.members == now.members && draft.groups == now.groups && buckets == now.buckets)
@@ -337,6 +349,11 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   plan.added_at_least = draft.only_replaced ? plan.added : std::min(plan.added, least);
   plan.lost = lost_partitions(now.owners, places, draft.members);
   plan.warnings = warnings(now, draft, next);
+  if (auto lost = kept_rows_lost(now, draft.members); lost > 0) {
+    plan.lost = std::max(plan.lost, lost);
+    plan.warnings.push_back(number(lost, "partition") +
+                            " that could not be vacated: all owners are gone, and what only they had is lost");
+  }
   plan.take(losses_without(now, gone_members(draft.members), given.doubts));
 
   auto after = now;
@@ -352,11 +369,12 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   auto nobody_comes_or_goes = std::all_of(draft.members.begin(), draft.members.end(), [](const member& m) {
     return m.state == member_state::full || m.is_vacated();
   });
-  if (next == owners && nobody_comes_or_goes && !change_quorums(after.buckets)) {
+  if (next == owners && kept == now.kept && nobody_comes_or_goes && !change_quorums(after.buckets)) {
     after.next.clear();
     after.job.reset();
   } else {
     after.next = std::move(next);
+    after.kept_beside = std::move(kept);
     after.job = job_of(now, changes);
   }
   plan.nodes = shares(now, in_use(now.owners, widest(places)),

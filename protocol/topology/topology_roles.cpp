@@ -25,7 +25,7 @@ bool is_gone(const ring& x, node_id node) {
 }
 
 strong::partition_roles first_roles(const ring& now, vnode_id vnode) {
-  auto owners = now.owners_of(vnode.partition, now.find_bucket(vnode.bucket)->n);
+  auto owners = now.owners_of(vnode.partition, *now.find_bucket(vnode.bucket));
   strong::partition_roles roles;
   roles.since = roles.term = now.epoch + 1;
   auto in_zone =
@@ -63,10 +63,8 @@ std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket) {
 }
 
 std::vector<node_id> owners_to_be(const ring& ring, vnode_id vnode) {
-  const auto* bucket = ring.find_bucket(vnode.bucket);
-  const auto& row = (ring.joint() ? ring.next : ring.owners)[vnode.partition];
-  auto n = numbers_to_be(ring, *bucket).n;
-  return {row.begin(), row.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(n, row.size()))};
+  const auto& bucket = *ring.find_bucket(vnode.bucket);
+  return ring.joint() ? ring.owners_beside(vnode.partition, bucket) : ring.owners_of(vnode.partition, bucket);
 }
 
 bool is_in_primary_zone(const ring& ring, bucket_id bucket, node_id node) {
@@ -94,7 +92,7 @@ std::set<node_id> preferred_masters(const ring& known) {
 
 size_t min_in_sync(const ring& ring, vnode_id vnode) {
   const auto& bucket = *ring.find_bucket(vnode.bucket);
-  auto owners = std::min(ring.owners_of(vnode.partition, bucket.n).size(), owners_to_be(ring, vnode).size());
+  auto owners = std::min(ring.owners_of(vnode.partition, bucket).size(), owners_to_be(ring, vnode).size());
   return std::min<size_t>(bucket.min_in_sync_of(owners), owners);
 }
 
@@ -112,7 +110,8 @@ std::optional<ring> deal_roles(const ring& now) {
     if (!std::all_of(x.in_sync.begin(), x.in_sync.end(), [&](node_id node) { return is_gone(now, node); }))
       return;
     // An operator has said so, and was told what it means: of those that are left one goes on with what it has.
-    auto owners = now.owners[vnode.partition];
+    auto kept = now.kept.find(vnode);
+    auto owners = kept != now.kept.end() ? kept->second : now.owners[vnode.partition];
     auto others = owners_to_be(now, vnode);
     owners.insert(owners.end(), others.begin(), others.end());
     auto left = std::find_if(owners.begin(), owners.end(), [&](node_id node) { return !is_gone(now, node); });
@@ -174,8 +173,12 @@ void keep_roles_of_members(ring& next) {
   for (auto node : lost)
     drop_roles(next, node);
   for (auto& [vnode, x] : next.roles)
-    if (next.find(*x.in_sync.begin()) == nullptr) // Whoever is left goes on with what it has.
-      x.in_sync = {x.primary = next.owners[vnode.partition].front()};
+    if (next.find(*x.in_sync.begin()) == nullptr) { // Whoever is left goes on with what it has.
+      auto kept = next.kept.find(vnode);
+      auto owners = kept != next.kept.end() ? kept->second : std::vector<node_id>{};
+      auto left = std::find_if(owners.begin(), owners.end(), [&next](node_id n) { return next.find(n) != nullptr; });
+      x.in_sync = {x.primary = left != owners.end() ? *left : next.owners[vnode.partition].front()};
+    }
 }
 
 bool is_being_vacated(const ring& now, node_id node) {
@@ -184,7 +187,8 @@ bool is_being_vacated(const ring& now, node_id node) {
 }
 
 owners_by_vnode next_owners_out_of_sync(const ring& now) {
-  auto is_vacating = std::any_of(now.members.begin(), now.members.end(),
+  auto is_vacating = !now.kept.empty() || !now.kept_beside.empty() ||
+                     std::any_of(now.members.begin(), now.members.end(),
                                  [&now](const member& m) { return is_being_vacated(now, m.id); });
   owners_by_vnode lagging;
   for_each_strong(now, [&](vnode_id vnode) {
@@ -192,12 +196,13 @@ owners_by_vnode next_owners_out_of_sync(const ring& now) {
     auto x = now.roles.find(vnode);
     if (x == now.roles.end())
       return lagging[vnode].insert(next.begin(), next.end());
+    if (is_vacating && now.also_written(vnode.partition, *now.find_bucket(vnode.bucket)).empty())
+      return;
     const auto& in_sync = x->second.in_sync;
     auto stays = [&next](node_id node) { return std::find(next.begin(), next.end(), node) != next.end(); };
     auto only_gains = is_vacating && !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
     for (auto node : next)
-      if (in_sync.count(node) == 0 &&
-          !(only_gains && now.owns(node, vnode.partition, now.find_bucket(vnode.bucket)->n)))
+      if (in_sync.count(node) == 0 && !(only_gains && now.owns(node, vnode.partition, *now.find_bucket(vnode.bucket))))
         lagging[vnode].insert(node);
   });
   return lagging;

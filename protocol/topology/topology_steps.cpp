@@ -24,6 +24,17 @@ refused not_joint(const ring& now, const std::string& what) {
   return {what + ": " + the_change(now) + " has been completed (allowed: while it is under way)"};
 }
 
+/// True if a vacated member stops being an owner of something when the joint change completes.
+bool takes_places_of_vacated(const ring& now) {
+  auto has_vacated = [&now](const std::vector<node_id>& row) {
+    return std::any_of(row.begin(), row.end(), [&now](node_id x) { return now.is_vacated(x); });
+  };
+  return std::any_of(now.owners.begin(), now.owners.end(), has_vacated) ||
+         std::any_of(now.kept.begin(), now.kept.end(), [&](const auto& own) {
+           return has_vacated(own.second) && owners_to_be(now, own.first) != own.second;
+         });
+}
+
 /// The jobs that an order acts on.
 struct chosen_jobs {
   chosen_jobs(const ring& now, std::optional<uint64_t> id)
@@ -48,15 +59,15 @@ or_refused<ring> complete_change(const ring& now) {
     return refused{"complete: " + the_change(now) + " is paused (allowed: after it is resumed)"};
   auto after = now;
   after.former = std::exchange(after.owners, std::exchange(after.next, {}));
+  std::swap(after.kept, after.kept_beside);
   for (auto& b : after.buckets)
     if (b.other)
       b.set(std::exchange(*b.other, b.present()));
   for (auto& m : after.members)
     if (m.state == member_state::joining)
       m.state = member_state::full;
-  for (const auto& row : after.former)
-    if (std::any_of(row.begin(), row.end(), [&now](node_id x) { return now.find(x)->is_vacated(); }))
-      after.last_vacating = now.epoch + 1;
+  if (takes_places_of_vacated(now))
+    after.last_vacating = now.epoch + 1;
   if (after.job) {
     if (std::none_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::counts_per_zone)))
       after.job->members_before.clear();

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 namespace crema::protocol {
 
@@ -14,8 +15,10 @@ class place_filler {
 public:
   place_filler(const ring& now, std::map<node_id, uint64_t> room, const bytes_by_vnode& bytes)
       : now_(now), room_(std::move(room)), bytes_(bytes), used_(partitions_in_use(now)), places_(places_of(now)) {
-    for (const auto& b : places_)
+    for (const auto& b : places_) {
+      widths_.insert(b.then);
       width_ = std::max(width_, b.then);
+    }
     table_ = now.joint() ? now.next : now.owners;
     if (now.groups.empty())
       table_ = in_use(std::move(table_), width_);
@@ -24,16 +27,14 @@ public:
         ++loads_for(p)[table_[p][i]];
   }
 
-  or_refused<ring_table> without(const std::set<node_id>& absent) {
-    auto is_absent = [&absent](node_id x) { return absent.count(x) > 0; };
+  ring_table run() {
+    auto is_vacated = [this](node_id x) { return now_.is_vacated(x); };
     for (size_t p = 0; p < table_.size(); ++p) {
       auto& row = table_[p];
       for (size_t i = 0; i < std::min<size_t>(width_, row.size()); ++i)
-        if (is_absent(row[i]))
-          if (auto why = fill(p, i); !why.empty())
-            return refused{why};
-      row.erase(std::remove_if(row.begin(), row.end(), is_absent),
-                row.end()); // A group's row also has its spare nodes.
+        if (is_vacated(row[i]))
+          fill(p, i);
+      row.erase(std::remove_if(row.begin(), row.end(), is_vacated), row.end());
     }
     return std::move(table_);
   }
@@ -52,53 +53,48 @@ private:
     return distinct.size();
   }
 
-  bool keeps_zones(size_t p, size_t place, node_id taker) const {
-    auto holder = table_[p][place];
-    auto suits = [&](const bucket& b) {
-      auto x = numbers_to_be(now_, b);
-      return place >= x.n || (x.zones.n_per_zone == 0 && spread_with(p, place, taker, x.n, &member::zone) >=
-                                                             spread_with(p, place, holder, x.n, &member::zone));
-    };
-    return now_.find(taker)->zone == now_.find(holder)->zone ||
-           std::all_of(now_.buckets.begin(), now_.buckets.end(), suits);
+  bool keeps_spread(size_t p, size_t place, node_id taker) const {
+    return std::all_of(widths_.begin(), widths_.end(), [&](uint32_t n) {
+      return place >= n || spread_with(p, place, taker, n, &member::zone) >=
+                               spread_with(p, place, table_[p][place], n, &member::zone);
+    });
   }
 
-  /// @returns the reason why nobody can take the place; empty if somebody has.
-  std::string fill(size_t p, size_t place) {
+  /// Rule S2.
+  bool keeps_counts(size_t p, size_t place, node_id taker) const {
+    return now_.find(taker)->zone == now_.find(table_[p][place])->zone ||
+           std::none_of(now_.buckets.begin(), now_.buckets.end(), [&](const bucket& b) {
+             auto x = numbers_to_be(now_, b);
+             return place < x.n && x.zones.n_per_zone != 0;
+           });
+  }
+
+  void fill(size_t p, size_t place) {
     auto& row = table_[p];
     partition_copy copy{p, {}, {}};
     for (const auto& b : places_)
       if (b.has(p) && place < b.then)
         copy.buckets.push_back(b.bucket);
     auto size = copy.bytes(bytes_);
-    std::vector<node_id> takers;
-    for (const auto& [node, room] : room_) {
-      auto at = static_cast<size_t>(std::find(row.begin(), row.end(), node) - row.begin());
-      if (now_.groups.empty() ? at == row.size() : at >= width_ && at < row.size())
-        takers.push_back(node);
-    }
-    auto none_left_that = [&takers](auto suits) {
-      takers.erase(std::stable_partition(takers.begin(), takers.end(), suits), takers.end());
-      return takers.empty();
-    };
-    if (takers.empty())
-      return now_.groups.empty() ? "too few other nodes are up to hold all copies"
-                                 : "its group has no spare node that is up";
-    if (none_left_that([&](node_id x) { return keeps_zones(p, place, x); }))
-      return "zone \"" + now_.find(row[place])->zone + "\" has no other node for its copies";
-    if (none_left_that([&](node_id x) { return room_.at(x) > size; }))
-      return "the disks of the other nodes have too little room";
     auto& loads = loads_for(p);
-    auto merit = [&](node_id x) {
-      return std::tuple{spread_with(p, place, x, width_, &member::host),
-                        spread_with(p, place, x, width_, &member::zone), now_.find(x)->weight / (loads[x] + 1.0)};
-    };
-    auto best = *std::max_element(takers.begin(), takers.end(), [&](auto a, auto b) { return merit(a) < merit(b); });
+    std::vector<std::pair<std::tuple<bool, bool, bool, size_t, size_t, double>, node_id>> takers;
+    for (const auto& m : now_.members) {
+      auto at = static_cast<size_t>(std::find(row.begin(), row.end(), m.id) - row.begin());
+      // A group's row also has its spare nodes.
+      if (m.stays() && (now_.groups.empty() ? at == row.size() : at >= width_ && at < row.size()))
+        takers.push_back({{keeps_counts(p, place, m.id), room_[m.id] > size, keeps_spread(p, place, m.id),
+                           spread_with(p, place, m.id, width_, &member::host),
+                           spread_with(p, place, m.id, width_, &member::zone), m.weight / (loads[m.id] + 1.0)},
+                          m.id});
+    }
+    if (takers.empty())
+      return;
+    auto has_less_merit = [](const auto& a, const auto& b) { return a.first < b.first; };
+    auto best = std::max_element(takers.begin(), takers.end(), has_less_merit)->second;
     row.erase(std::remove(row.begin(), row.end(), best), row.end());
     row[place] = best;
     ++loads[best];
-    room_.at(best) -= size;
-    return {};
+    room_[best] -= std::min(size, room_[best]);
   }
 
   const ring& now_;
@@ -106,6 +102,7 @@ private:
   const bytes_by_vnode& bytes_;
   std::vector<partition_id> used_;
   std::vector<bucket_places> places_;
+  std::set<uint32_t> widths_;
   uint32_t width_ = 0;
   ring_table table_;
   std::array<std::map<node_id, uint32_t>, 2> loads_;
@@ -113,9 +110,8 @@ private:
 
 } // namespace
 
-or_refused<ring_table> fill_vacant_places(const ring& now, const std::set<node_id>& absent,
-                                          std::map<node_id, uint64_t> room, const bytes_by_vnode& bytes) {
-  return place_filler{now, std::move(room), bytes}.without(absent);
+ring_table fill_vacant_places(const ring& x, std::map<node_id, uint64_t> room, const bytes_by_vnode& bytes) {
+  return place_filler{x, std::move(room), bytes}.run();
 }
 
 } // namespace crema::protocol

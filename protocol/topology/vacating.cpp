@@ -2,12 +2,12 @@
 
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
-#include "protocol/ring/vacated_owners.hpp"
-#include "protocol/ring/zone_overlap.hpp"
+#include "protocol/planted.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "protocol/topology/vacant_places.hpp"
+#include "protocol/topology/vnode_moves.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -16,18 +16,48 @@ namespace crema::protocol {
 
 namespace {
 
+constexpr const char* words_of_restoring = "restore the copies that could not move";
+
+std::string verb_of(const std::string& words) { return words.substr(0, words.find(' ')); }
+
+bool is_step_of_vacating(const std::string& words) {
+  return verb_of(words) == "vacate" || verb_of(words) == "return" || words == words_of_restoring;
+}
+
 bool has_change_of_operator(const ring& now) {
   auto is_automatic = [&now](const std::string& words) {
-    auto verb = words.substr(0, words.find(' '));
-    return verb == "vacate" || verb == "return" || (verb == "join" && is_served(now));
+    return is_step_of_vacating(words) || (verb_of(words) == "join" && is_served(now));
   };
-  return std::any_of(now.members.begin(), now.members.end(), [](const member& m) { return m.departs(); }) ||
-         (now.job && (now.job->paused || !std::all_of(now.job->changes.begin(), now.job->changes.end(), is_automatic)));
+  return now.job && !std::all_of(now.job->changes.begin(), now.job->changes.end(), is_automatic);
+}
+
+/// True while copies wait for their move, or are moving because of a vacating or a return.
+bool has_open_moves(const ring& now) {
+  return now.joint() ? !now.kept_beside.empty() || !now.kept.empty() ||
+                           std::any_of(now.job->changes.begin(), now.job->changes.end(), is_step_of_vacating)
+                     : !now.kept.empty();
+}
+
+/// A joining member that is up counts, because it gets its vote in the same change.
+bool has_enough_voters(const ring& x, const attendance& seen) {
+  constexpr std::ptrdiff_t voters_min = 3;
+  return voters_min <= std::count_if(x.members.begin(), x.members.end(), [&seen](const member& m) {
+           return m.votes() ? !m.departs() : m.stays() && seen.absent_for.count(m.id) == 0;
+         });
 }
 
 std::string in_whole_seconds(std::chrono::nanoseconds x) {
   return std::to_string(std::chrono::ceil<std::chrono::seconds>(x).count()) + " s";
 }
+
+/// The plan that vacates some members, and moves all copies that can move.
+struct vacating_attempt {
+  std::set<node_id> members{};
+  std::string obstacle{};                 ///< Empty: there is none.
+  std::optional<topology_step> step{};    ///< None if it would change nothing.
+  std::map<node_id, std::string> stuck{}; ///< As in vnode_moves.
+  bool relieves = false;                  ///< A vacated member loses a copy.
+};
 
 class vacating_planner {
 public:
@@ -36,37 +66,41 @@ public:
   vacating_outlook run() {
     for (const auto& m : now_.members)
       m.is_vacated() ? note_vacated(m) : note_absence(m);
-    if (!overdue_.empty())
-      vacate_some();
-    if (!out_.step && !returned_.empty())
+    if (!facts_.seen.has_majority)
+      return std::move(out_);
+    review_votes();
+    auto due = with_most_of(overdue_, has_open_moves(now_) ? attempt({}, {}) : vacating_attempt{});
+    note_outcome(due, with_most_of(awaited_, due));
+    if (!out_.step)
+      out_.step = std::move(due.step);
+    if (!returned_.empty())
       give_shares();
+    if (!out_.step && !returned_.empty() && out_.is_blocked)
+      if (auto helped = attempt({}, returned_); helped.relieves)
+        out_.step = std::move(helped.step);
     return std::move(out_);
   }
 
 private:
   bool is_absent(node_id node) const { return facts_.seen.absent_for.count(node) > 0; }
+  std::chrono::nanoseconds time_left(node_id absent) const { return facts_.after - facts_.seen.absent_for.at(absent); }
+  bool is_overdue(node_id node) const {
+    return is_absent(node) && facts_.after.count() > 0 && time_left(node).count() <= 0;
+  }
 
   void note_absence(const member& m) {
     if (!m.stays() || !is_absent(m.id) || facts_.after.count() == 0)
       return;
-    auto left = facts_.after - facts_.seen.absent_for.at(m.id);
-    if (!facts_.seen.outage.empty())
-      out_.notes[m.id] = "is not vacated: " + facts_.seen.outage;
-    else if (left.count() > 0)
-      out_.notes[m.id] = "will be vacated in " + in_whole_seconds(left);
-    else
-      overdue_.insert(m.id);
+    if (!facts_.seen.has_majority)
+      out_.notes[m.id] = "is not vacated: this node reaches no majority";
+    else if (facts_.seen.in_outage.count(m.id) > 0)
+      out_.notes[m.id] =
+          "is not vacated: zone \"" + m.zone + "\" has lost most of its nodes, and the outage of a site moves nothing";
+    else if (facts_.seen.absent_for.at(m.id).count() > 0) // A node that has just started has heard nobody yet.
+      (is_overdue(m.id) ? overdue_ : awaited_).push_back(m.id);
   }
 
   void note_vacated(const member& m) {
-    if (is_absent(m.id) && is_being_vacated(now_, m.id))
-      for (const auto& b : now_.buckets)
-        if (auto why = b.has_primaries() ? "" : obstacle_in_bucket(now_, b); !why.empty()) {
-          out_.notes[m.id] =
-              "is being vacated, but bucket " + b.name + why + ": start the absent members, or remove them";
-          out_.is_blocked = true;
-          return;
-        }
     auto fit = facts_.seen.fit_for.find(m.id);
     if (fit == facts_.seen.fit_for.end())
       out_.notes[m.id] = "is vacated, and gets a share again once it is up and fit";
@@ -76,107 +110,149 @@ private:
       returned_.insert(m.id);
   }
 
-  /// Tries all overdue members together, and then each alone, because a guard may concern only one of them.
-  void vacate_some() {
-    auto planned = vacate(overdue_);
-    for (auto node : overdue_) {
-      if (overdue_.size() > 1 && std::holds_alternative<refused>(planned))
-        planned = vacate({node});
-      const auto* no = std::get_if<refused>(&planned);
-      out_.notes[node] = no != nullptr ? "is not vacated: " + no->why : "is about to be vacated";
+  /// @param soon includes the members that are not due yet.
+  void note_outcome(const vacating_attempt& due, const vacating_attempt& soon) {
+    for (auto node : soon.members) {
+      auto& note = out_.notes[node];
+      note = is_overdue(node) ? "is about to be vacated" : "will be vacated in " + in_whole_seconds(time_left(node));
+      if (auto stuck = soon.stuck.find(node); stuck != soon.stuck.end())
+        note += ", except for the copies that cannot move: " + stuck->second;
     }
-    out_.is_blocked = std::holds_alternative<refused>(planned);
-    if (!out_.is_blocked)
-      out_.step = std::get<topology_step>(std::move(planned));
+    out_.is_blocked = due.members.size() < overdue_.size();
+    for (const auto& [node, why] : due.stuck)
+      if (now_.is_vacated(node) && is_absent(node)) {
+        out_.notes[node] = "is vacated, except for the copies that cannot move: " + why + ". Start it, or remove it";
+        out_.is_blocked = true;
+      }
   }
 
-  /// Members that have returned take places in the same plan, because the others may be too few.
-  or_refused<topology_step> vacate(const std::set<node_id>& absent) const {
+  /// The vote of a vacated member depends on nothing but its own presence.
+  void review_votes() {
+    for (size_t i = 0; i < now_.members.size() && !out_.step && facts_.too_old_for_parts.empty(); ++i) {
+      const auto& m = now_.members[i];
+      auto has_left = is_overdue(m.id) && facts_.seen.in_outage.count(m.id) == 0;
+      if (!m.is_vacated() || !(m.votes() ? has_left : facts_.seen.fit_for.count(m.id) > 0 && m.directory != 0))
+        continue;
+      auto after = now_;
+      after.members[i].state = m.votes() ? member_state::vacated : member_state::returned;
+      if (!m.votes() || has_enough_voters(after, facts_.seen))
+        out_.step = {as_next_epoch(now_, std::move(after)), m.name + (m.votes() ? " loses its vote" : " votes again")};
+    }
+  }
+
+  /// Adds all candidates to the attempt, or else one by one, those that have been absent longest first.
+  vacating_attempt with_most_of(std::vector<node_id> candidates, vacating_attempt best) {
+    auto adopts = [&](const std::vector<node_id>& more) {
+      auto all = best.members;
+      all.insert(more.begin(), more.end());
+      auto tried = attempt(all, returned_);
+      if (tried.obstacle.empty()) {
+        best = std::move(tried);
+        return true;
+      }
+      out_.notes[more.front()] = "is not vacated: " + tried.obstacle;
+      return false;
+    };
+    std::stable_sort(candidates.begin(), candidates.end(),
+                     [this](node_id a, node_id b) { return time_left(a) < time_left(b); });
+    if (candidates.size() < 2 || !adopts(candidates))
+      for (auto node : candidates)
+        adopts({node});
+    return best;
+  }
+
+  /// @param stand_ins members that have returned, and take places in the same plan because the others may be too few.
+  vacating_attempt attempt(const std::set<node_id>& absent, const std::set<node_id>& stand_ins) const {
     auto after = now_;
     std::vector<std::string> words;
     for (auto& m : after.members)
-      if (absent.count(m.id) > 0 || returned_.count(m.id) > 0) {
+      if (absent.count(m.id) > 0 || stand_ins.count(m.id) > 0) {
         words.push_back(m.is_vacated() ? to_words(return_node{m.name}) : "vacate " + m.name);
         m.state = m.is_vacated() ? member_state::full : member_state::vacated;
       }
     learn_directories(after.members, facts_.plan.directories);
-    if (auto why = obstacle_in_members(after); !why.empty())
-      return refused{why};
-    auto table = fill_vacant_places(now_, absent, takers_in(after), facts_.plan.bytes);
-    if (const auto* no = std::get_if<refused>(&table))
-      return *no;
+    vacating_attempt result{absent, obstacle_in_members(after, !absent.empty())};
+    if (!result.obstacle.empty())
+      return result;
     if (!now_.joint()) {
       after.former.clear();
       for (auto& b : after.buckets)
         b.other.reset();
       after.job = topology_job{now_.epoch + 1, {}, false, now_.members, now_.groups};
     }
-    after.next = std::get<ring_table>(std::move(table));
-    for (const auto& b : after.buckets)
-      if (auto why = obstacle_in_bucket(after, b); !why.empty())
-        return refused{"bucket " + b.name + why};
+    auto given = facts_for_moves(after, absent);
+    auto table = fill_vacant_places(after, given.room, facts_.plan.bytes);
+    auto moves = choose_moves(after, table, std::move(given), facts_.plan.bytes);
+    result.obstacle = obstacle_in_moves(absent, table, moves);
+    result.relieves = !moves.relieved.empty();
+    result.stuck = std::move(moves.stuck);
+    if (!result.obstacle.empty() || (absent.empty() && moves.kept == (now_.joint() ? now_.kept_beside : now_.kept)))
+      return result;
+    after.next = std::move(table);
+    after.kept_beside = std::move(moves.kept);
+    if (words.empty())
+      words.emplace_back(words_of_restoring);
     for (const auto& x : words)
       if (std::count(after.job->changes.begin(), after.job->changes.end(), x) == 0)
         after.job->changes.push_back(x);
     after.origin = after.origin != 0 ? after.origin : facts_.plan.origin;
-    return topology_step{as_next_epoch(now_, std::move(after)), joined(words)};
+    result.step = {as_next_epoch(now_, std::move(after)), joined(words)};
+    return result;
   }
 
-  std::map<node_id, uint64_t> takers_in(const ring& after) const {
-    std::map<node_id, uint64_t> takers;
-    for (const auto& m : after.members)
+  move_facts facts_for_moves(const ring& after, const std::set<node_id>& absent) const {
+    move_facts given;
+    given.has_ordered_moves = now_.joint() && has_change_of_operator(now_);
+    for (const auto& m : after.members) {
+      if (m.is_vacated() ? facts_.seen.fit_for.count(m.id) == 0 : is_absent(m.id))
+        given.absent.insert(m.id);
+      if (absent.count(m.id) > 0 || is_overdue(m.id) || (is_absent(m.id) && m.state == member_state::vacated))
+        given.long_absent.insert(m.id);
       if (m.stays() && facts_.seen.fit_for.count(m.id) > 0)
-        takers[m.id] = room_of(m.id);
-    return takers;
+        given.room[m.id] = room_of(m.id);
+    }
+    given.full = facts_.full;
+    for (const auto& [node, vnodes] : facts_.plan.doubts.incomplete)
+      if (auto reported = facts_.reported_in.find(node); reported != facts_.reported_in.end())
+        for (auto vnode : vnodes)
+          if (reported->second >= now_.since_of(vnode.partition)) // An older report may be about other owners.
+            given.incomplete[node].insert(vnode);
+    return given;
   }
 
   uint64_t room_of(node_id node) const { return facts_.room.count(node) > 0 ? facts_.room.at(node) : UINT64_MAX; }
 
-  std::string obstacle_in_members(const ring& after) const {
-    constexpr std::ptrdiff_t voters_min = 3;
+  std::string obstacle_in_members(const ring& after, bool takes_votes) const {
+    if (takes_votes && !has_enough_voters(after, facts_.seen))
+      return "fewer than three voters would remain";
     if (!facts_.too_old.empty())
       return facts_.too_old;
-    if (has_change_of_operator(now_) || (planted(bug::vacating_not_replanned) && now_.job))
-      return "a change by an operator is under way, or is paused";
+    if (now_.job && (now_.job->paused || planted(bug::vacating_not_replanned)))
+      return "an operator has paused the change that is under way";
     if (may_be_read_from_former(after, facts_.plan.state))
       return "the last change waits " + waits_for(after, facts_.plan.state);
-    // A joining member that is up counts, because it gets its vote in this change.
-    auto will_vote = [this](const member& m) { return m.votes() || (m.stays() && !is_absent(m.id)); };
-    if (std::count_if(after.members.begin(), after.members.end(), will_vote) < voters_min)
-      return "fewer than three voters would remain";
     for (const auto& m : after.members)
       if (m.votes() && m.directory == 0)
         return m.name + " was never started";
     return {};
   }
 
-  std::string obstacle_in_bucket(const ring& after, const bucket& b) const {
-    auto is_live = [this](node_id x) { return !is_absent(x); };
-    for (uint32_t i = 0; i < after.partitions(); ++i) {
-      auto partition = static_cast<partition_id>(i);
-      if (b.has_primaries()) {
-        auto roles = after.roles.find({b.id, partition});
-        if (roles != after.roles.end() && (roles->second.unsure() || !is_live(roles->second.primary)))
-          return " has a partition without a primary";
-      } else if (!after.also_written(partition, b).empty()) {
-        auto owners = after.owners_of(partition, b.n);
-        size_t live = 0, excused = 0;
-        for (auto node : owners)
-          is_live(node) ? ++live : excused += is_excused(after, node, b, b.present(), owners.size()) ? 1 : 0;
-        auto overlaps = [&](uint32_t quorum, bool is_local) {
-          return live + quorum > owners.size() || (is_local && overlaps_each_zone(after, b, owners, is_live));
-        };
-        if (live == 0 ||
-            (live + excused < owners.size() && !(overlaps(b.r, b.zones.local_r) && overlaps(b.w, b.zones.local_w))))
-          return " has too few owners up to move a partition without stale reads";
-      }
-    }
+  /// A member keeps its state and its vote if none of its copies can move.
+  std::string obstacle_in_moves(const std::set<node_id>& absent, const ring_table& table,
+                                const vnode_moves& moves) const {
+    for (auto node : absent)
+      if (moves.stuck.count(node) > 0 && moves.relieved.count(node) == 0)
+        return moves.stuck.at(node);
+    if (std::any_of(table.begin(), table.end(), [](const auto& row) { return row.empty(); }))
+      return "it is the last node of its group";
+    if (!moves.kept.empty() && !facts_.too_old_for_parts.empty())
+      return moves.first_exception + ", and " + facts_.too_old_for_parts;
     return {};
   }
 
   void give_shares() {
     std::vector<topology_change> changes;
-    std::string why = now_.job ? "another change is under way" : "";
+    std::string why = now_.job || out_.step ? "another change is under way" : "";
     for (const auto& m : now_.members)
       if (m.stays() && facts_.seen.fit_for.count(m.id) == 0)
         why = m.name + " is down, unfit or drained"; // A new table could give places to it.
@@ -198,15 +274,18 @@ private:
     auto& plan = std::get<topology_plan>(planned);
     std::map<node_id, uint64_t> gets;
     for (const auto& x : plan.transfers)
-      if ((gets[x.to] += x.bytes) > room_of(x.to))
+      if ((gets[x.to] += x.bytes) >= room_of(x.to))
         return "the disk of " + now_.find(x.to)->name + " has too little room";
-    out_.step = {std::move(plan.after), joined(changes, ", ", [](const auto& x) { return to_words(x); })};
+    plan.after.kept_beside = now_.kept; // These move when choose_moves() finds that they can.
+    out_.step = {as_next_epoch(now_, std::move(plan.after)),
+                 joined(changes, ", ", [](const auto& x) { return to_words(x); })};
     return {};
   }
 
   const ring& now_;
   const vacating_facts& facts_;
-  std::set<node_id> overdue_, returned_;
+  std::vector<node_id> overdue_, awaited_; // Absent members that are due to be vacated, and that will be.
+  std::set<node_id> returned_;             // Vacated members that are due to get a share.
   vacating_outlook out_;
 };
 
@@ -218,7 +297,7 @@ private:
   auto keeps_bucket = [](const bucket& a, const bucket& b) {
     return a.present() == b.present() && a.min_in_sync == b.min_in_sync;
   };
-  return now.owners == next.owners &&
+  return now.owners == next.owners && now.kept == next.kept &&
          std::equal(now.members.begin(), now.members.end(), next.members.begin(), next.members.end(), keeps_member) &&
          std::equal(now.buckets.begin(), now.buckets.end(), next.buckets.begin(), next.buckets.end(), keeps_bucket);
 }
@@ -228,6 +307,14 @@ private:
 std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configured) {
   auto stored = parse_whole<uint32_t>(now.settings.text_of(setting::vacate_after));
   return stored ? std::chrono::seconds{*stored} : configured;
+}
+
+bool may_plan_vacating(const ring& now, const vacating_facts& facts) {
+  return has_open_moves(now) || std::any_of(now.members.begin(), now.members.end(), [&facts](const member& m) {
+           auto is_missed =
+               facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0 && (m.stays() || m.votes());
+           return is_missed || (m.is_vacated() && facts.seen.fit_for.count(m.id) > 0);
+         });
 }
 
 vacating_outlook plan_vacating(const ring& now, const vacating_facts& facts) {

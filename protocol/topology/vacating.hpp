@@ -1,7 +1,8 @@
 // The plans by which a cluster restores the copies of an absent member, and gives that member a share again when it is
 // back (docs/internals/sites.md). Both are ordinary joint changes.
 //
-//   full ── absent for vacate_after_s ──▶ vacated ── fit for as long, and has handed over its writes ──▶ full
+//   full ── absent for vacate_after_s ──▶ vacated ── fit ──▶ returned ── fit for as long, writes handed over ──▶ full
+//                                            ▲── absent as long ─┘
 #pragma once
 
 #include "protocol/topology/absence_watch.hpp"
@@ -19,17 +20,24 @@ struct vacating_facts {
   attendance seen;
   /// The bytes that each member can take before its disk is low. A member without an entry has no known limit.
   std::map<node_id, uint64_t> room{};
-  std::string too_old{}; ///< Names the members whose release cannot read a vacated state.
+  std::string too_old{};           ///< Names the members whose release cannot read a vacated state.
+  std::string too_old_for_parts{}; ///< Likewise for kept rows and returned members.
   planning plan{};
+  std::set<node_id> full{};                  ///< The members whose disks refuse more data.
+  std::map<node_id, uint64_t> reported_in{}; ///< The epoch of each member's report behind `plan.doubts`.
 };
 
 struct vacating_outlook {
   std::optional<topology_step> step;
-  /// For each absent or vacated member: the time left, or the guard that holds.
+  /// For each absent or vacated member: the time left, or the obstacle.
   std::map<node_id, std::string> notes;
-  bool is_blocked = false; ///< A member is due to be vacated, and a guard or a further absence prevents it.
+  bool is_blocked = false; ///< Copies of an absent member are due to move, and cannot.
 };
 
+/// False if plan_vacating() reads only `after` and `seen` of the facts.
+bool may_plan_vacating(const ring& now, const vacating_facts& facts);
+
+/// The notes come from the plans themselves: a member has a countdown only if its plan would be made now, were it due.
 /// Invariant: a step keeps every member with its data directory, and every bucket with its numbers.
 vacating_outlook plan_vacating(const ring& now, const vacating_facts& facts);
 

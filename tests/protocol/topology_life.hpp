@@ -74,7 +74,7 @@ T allowed(or_refused<T> x) {
 /// Is the node to hold the partition of a bucket that it does not hold?
 inline bool lacks(const ring& x, node_id node, partition_id partition) {
   return std::any_of(x.buckets.begin(), x.buckets.end(),
-                     [&](const bucket& b) { return x.holds(node, partition, b) && !x.owns(node, partition, b.n); });
+                     [&](const bucket& b) { return x.holds(node, partition, b) && !x.owns(node, partition, b); });
 }
 
 /// How many partitions nodes lack, all nodes together.
@@ -200,9 +200,9 @@ private:
   /// Does a bucket with any N see other owners, or others to write to?
   static bool differ(const ring& a, const ring& b, partition_id p) {
     for (uint32_t n = 1; n <= 12; ++n)
-      if (as_set(a.owners_of(p, n)) != as_set(b.owners_of(p, n)) ||
-          as_set(a.also_written(p, n)) != as_set(b.also_written(p, n)) ||
-          (a.joint() != b.joint() && !a.also_written(p, n).empty()))
+      if (as_set(a.owners_of(p, copies{n})) != as_set(b.owners_of(p, copies{n})) ||
+          as_set(a.also_written(p, copies{n})) != as_set(b.also_written(p, copies{n})) ||
+          (a.joint() != b.joint() && !a.also_written(p, copies{n}).empty()))
         return true;
     return false;
   }

@@ -83,7 +83,7 @@ TEST(ManyNodes, ANodeThatReachesOnlyTheProposerRemovesNobody) {
   EXPECT_TRUE(w.violations().empty());
   for (const auto& [vnode, roles] : w.newest_ring().roles)
     EXPECT_EQ(roles.in_sync.size() - roles.in_sync.count(node_id{1}),
-              w.newest_ring().owns(node_id{1}, vnode.partition, 3) ? 2U : 3U);
+              w.newest_ring().owns(node_id{1}, vnode.partition, protocol::copies{3}) ? 2U : 3U);
 }
 
 TEST(ManyNodes, FailOverBesideNodesOfAnOlderVersion) {

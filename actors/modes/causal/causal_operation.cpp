@@ -69,7 +69,7 @@ void causal_operation::start() {
     op.partition = partition;
     op.key = request.key;
     op.ttl_ms = request.seen.pause_ms;
-    for (auto node : context_.peers.owners_of(partition, bucket->n))
+    for (auto node : context_.peers.owners_of(partition, *bucket))
       if (context_.peers.reachable(node) && context_.peers[node].version >= first_with_pauses)
         context_.port.send(node, op);
   }
@@ -241,7 +241,7 @@ void causal_operation::reply_unseen() {
   ++sessions_.unseen;
   std::vector<node_id> others;
   std::vector<std::string> who;
-  for (auto node : context_.peers.owners_of(partition, bucket->n))
+  for (auto node : context_.peers.owners_of(partition, *bucket))
     if (behind_.count(node) > 0)
       who.push_back(context_.env->name_of(node) + " lacks it");
     else

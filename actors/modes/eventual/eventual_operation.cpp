@@ -21,7 +21,7 @@ eventual_operation::eventual_operation(operation_context& context, request_state
 
 void eventual_operation::place() {
   epoch_ = context_.peers.ring().epoch;
-  set_nodes(context_.peers.owners_of(partition, bucket->n));
+  set_nodes(context_.peers.owners_of(partition, *bucket));
   owners_ = holders_ = nodes_.size();
 }
 

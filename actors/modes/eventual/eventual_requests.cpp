@@ -36,7 +36,7 @@ std::vector<explanation::fields> eventual_requests::explain_nodes(const protocol
     if (role == role_owner)
       row.emplace_back("complete", peers.incomplete({bucket.id, partition}, node) ? "no" : "as far as known");
   };
-  auto owners = ring.owners_of(partition, bucket.n), others = ring.also_written(partition, bucket);
+  auto owners = ring.owners_of(partition, bucket), others = ring.also_written(partition, bucket);
   auto is_in = [](const std::vector<node_id>& nodes, node_id node) {
     return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
   };

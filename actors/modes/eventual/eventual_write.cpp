@@ -170,7 +170,7 @@ bool eventual_operation::may_be_held_by(node_id to) const {
     auto is_near = [&](node_id x) { return !peers.distances().is_remote(x) && peers.reachable(x) && !lacks_room(x); };
     return nodes.empty() || std::count_if(nodes.begin(), nodes.end(), is_near) >= demand_on(nodes, is_beside).required;
   };
-  return zone_suffices(peers.ring().owners_of(partition, bucket->n), false) &&
+  return zone_suffices(peers.ring().owners_of(partition, *bucket), false) &&
          zone_suffices(peers.ring().also_written(partition, *bucket), true);
 }
 

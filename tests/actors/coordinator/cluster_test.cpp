@@ -189,7 +189,7 @@ TEST(Cluster, TwoNodesDownIsNoQuorumAndNamesThem) {
 struct places {
   places(test_cluster& c, const std::string& key) {
     auto ring = claim_ring(c.cluster);
-    for (auto id : ring.preference_list(protocol::partition_of(key, ring.partitions()), 3))
+    for (auto id : ring.preference_list(protocol::partition_of(key, ring.partitions()), protocol::copies{3}))
       (owners.size() < 3 ? owners : fallbacks).push_back(to_index(id));
   }
   std::vector<size_t> owners, fallbacks;

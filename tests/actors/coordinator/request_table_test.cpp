@@ -363,7 +363,7 @@ protected:
   }
   /// The fallbacks of the key's partition, the first one first.
   std::vector<node_id> fallbacks() const {
-    auto list = env->first_ring->preference_list(protocol::partition_of("k", 8), 3);
+    auto list = env->first_ring->preference_list(protocol::partition_of("k", 8), protocol::copies{3});
     return {list.begin() + 3, list.end()};
   }
 };

@@ -48,7 +48,7 @@ TEST(PreferenceList, StartsWithTheFirstOwnersAndContainsEveryMemberOnce) {
     auto r = make_ring(count);
     for (uint32_t n = 1; n <= 3; ++n) {
       for (uint32_t p = 0; p < r.partitions(); p += 7) {
-        auto list = r.preference_list(static_cast<partition_id>(p), n);
+        auto list = r.preference_list(static_cast<partition_id>(p), copies{n});
         auto owners = std::min<size_t>(n, r.owners[p].size());
         ASSERT_EQ(list.size(), count);
         ASSERT_EQ(std::set<node_id>(list.begin(), list.end()).size(), count);
@@ -64,7 +64,7 @@ TEST(PreferenceList, SpreadsTheLoadOfADeadNodeOverAllOthers) {
   std::map<node_id, uint32_t> stands_in;
   uint32_t lost = 0;
   for (uint32_t p = 0; p < r.partitions(); ++p) {
-    auto list = r.preference_list(static_cast<partition_id>(p), 3);
+    auto list = r.preference_list(static_cast<partition_id>(p), copies{3});
     if (std::find(list.begin(), list.begin() + 3, dead) != list.begin() + 3) {
       ++lost;
       ++stands_in[list[3]];
@@ -79,9 +79,9 @@ TEST(PreferenceList, SpreadsTheLoadOfADeadNodeOverAllOthers) {
 
 TEST(PreferenceList, KeepsTheOrderOfFallbacksWhenAnotherMemberComes) {
   auto r = make_ring(6);
-  auto before = r.preference_list(17, 3);
+  auto before = r.preference_list(17, copies{3});
   r.members.push_back({node_id{99}, "new", "new", "", 1});
-  auto after = r.preference_list(17, 3);
+  auto after = r.preference_list(17, copies{3});
   after.erase(std::find(after.begin(), after.end(), node_id{99}));
   EXPECT_EQ(after, before);
 }
@@ -97,7 +97,7 @@ TEST(PreferenceList, HasNoFallbackThatMayBeGoneSoon) {
   r.members[2].state = member_state::joining;
   r.members[3].state = member_state::leaving;
   r.members[4].state = member_state::gone;
-  EXPECT_EQ(r.preference_list(0, 2), (std::vector<node_id>{node_id{0}, node_id{1}, node_id{5}}));
+  EXPECT_EQ(r.preference_list(0, copies{2}), (std::vector<node_id>{node_id{0}, node_id{1}, node_id{5}}));
 }
 
 TEST(PreferenceList, IsTheSameOnEveryMachineAndInEveryRelease) {
@@ -108,7 +108,7 @@ TEST(PreferenceList, IsTheSameOnEveryMachineAndInEveryRelease) {
   r.owners = {{node_id{2}, node_id{5}}, {node_id{0}, node_id{1}}};
   auto words = [&](partition_id p) {
     std::string list;
-    for (auto id : r.preference_list(p, 2))
+    for (auto id : r.preference_list(p, copies{2}))
       list += std::to_string(to_index(id));
     return list;
   };
@@ -147,26 +147,26 @@ TEST(Ring, WritesToOwnersToBeAndReadsFromOwners) {
   auto r = changing();
   r.next = {{d, c, b}, {c, a, b}};
   EXPECT_TRUE(r.joint());
-  EXPECT_EQ(r.owners_of(0, 3), (std::vector<node_id>{a, b, c}));
-  EXPECT_EQ(r.also_written(0, 3), (std::vector<node_id>{d, c, b}));
-  EXPECT_EQ(r.also_written(0, 1), std::vector<node_id>{d});
-  EXPECT_EQ(r.holders_of(0, 3), (std::vector<node_id>{a, b, c, d}));
-  EXPECT_TRUE(r.holds(d, 0, 3));
-  EXPECT_FALSE(r.owns(d, 0, 3));
-  EXPECT_FALSE(r.holds(d, 1, 3));
-  EXPECT_TRUE(r.also_written(1, 3).empty()) << "The same nodes in another order.";
-  EXPECT_EQ(r.also_written(1, 1), std::vector<node_id>{c}) << "Whose first is another one.";
-  EXPECT_EQ(names_of(r, r.preference_list(0, 3)), (std::vector<std::string>{"n0", "n1", "n2"}))
+  EXPECT_EQ(r.owners_of(0, copies{3}), (std::vector<node_id>{a, b, c}));
+  EXPECT_EQ(r.also_written(0, copies{3}), (std::vector<node_id>{d, c, b}));
+  EXPECT_EQ(r.also_written(0, copies{1}), std::vector<node_id>{d});
+  EXPECT_EQ(r.holders_of(0, copies{3}), (std::vector<node_id>{a, b, c, d}));
+  EXPECT_TRUE(r.holds(d, 0, copies{3}));
+  EXPECT_FALSE(r.owns(d, 0, copies{3}));
+  EXPECT_FALSE(r.holds(d, 1, copies{3}));
+  EXPECT_TRUE(r.also_written(1, copies{3}).empty()) << "The same nodes in another order.";
+  EXPECT_EQ(r.also_written(1, copies{1}), std::vector<node_id>{c}) << "Whose first is another one.";
+  EXPECT_EQ(names_of(r, r.preference_list(0, copies{3})), (std::vector<std::string>{"n0", "n1", "n2"}))
       << "Who is to own it takes no owner's place.";
 }
 
 TEST(Ring, LetsNobodyStandInWhoMayVanishWithWhatItHolds) {
   auto r = changing();
   r.owners.back() = {a};
-  EXPECT_EQ(names_of(r, r.preference_list(1, 1)).size(), 3U) << "n3 is joining.";
+  EXPECT_EQ(names_of(r, r.preference_list(1, copies{1})).size(), 3U) << "n3 is joining.";
   for (auto state : {member_state::gone, member_state::leaving}) {
     r.members[1].state = state;
-    EXPECT_EQ(names_of(r, r.preference_list(1, 1)), (std::vector<std::string>{"n0", "n2"}));
+    EXPECT_EQ(names_of(r, r.preference_list(1, copies{1})), (std::vector<std::string>{"n0", "n2"}));
   }
 }
 
@@ -175,10 +175,10 @@ TEST(Ring, WritesToThoseWhoOwnedItBefore) {
   r.former = r.owners;
   r.owners = {{d, c, b}, {a, b, c}};
   EXPECT_FALSE(r.joint());
-  EXPECT_EQ(r.owners_of(0, 3), (std::vector<node_id>{d, c, b}));
-  EXPECT_EQ(r.also_written(0, 3), (std::vector<node_id>{a, b, c}));
-  EXPECT_FALSE(r.holds(a, 0, 3));
-  EXPECT_TRUE(r.also_written(1, 3).empty());
+  EXPECT_EQ(r.owners_of(0, copies{3}), (std::vector<node_id>{d, c, b}));
+  EXPECT_EQ(r.also_written(0, copies{3}), (std::vector<node_id>{a, b, c}));
+  EXPECT_FALSE(r.holds(a, 0, copies{3}));
+  EXPECT_TRUE(r.also_written(1, copies{3}).empty());
 }
 
 TEST(Ring, SurvivesBeingWrittenDown) {

@@ -129,7 +129,7 @@ TEST_F(BucketChanges, AddsCopiesAsAJob) {
   EXPECT_EQ(of("default").present(), (quorums{3, 2, 2})) << "Reads and the old quorum of writes stay until it is done.";
   EXPECT_EQ(of("default").other, (quorums{4, 3, 3})) << "They were majorities, and are again.";
   for (partition_id p = 0; p < 64; ++p) {
-    EXPECT_EQ(life.now.owners_of(p, of("default").n).size(), 3U);
+    EXPECT_EQ(life.now.owners_of(p, of("default")).size(), 3U);
     EXPECT_EQ(life.now.also_written(p, of("default")).size(), 4U);
     EXPECT_EQ(life.now.since_of(p), 2U);
   }

@@ -30,7 +30,7 @@ TEST_F(Costs, APartitionIsAsLargeAsItsOwnersSay) {
   usage[node_id{0}].stored = 96 * mib;
   auto bytes = with_estimates({}, life.now, usage);
   for (const auto& [vnode, size] : bytes)
-    EXPECT_EQ(size, life.now.owns(node_id{0}, vnode.partition, 3) ? 4 * mib / 3 : mib);
+    EXPECT_EQ(size, life.now.owns(node_id{0}, vnode.partition, copies{3}) ? 4 * mib / 3 : mib);
   usage.erase(node_id{1}); // It is down: the others tell.
   EXPECT_EQ(with_estimates({}, life.now, usage).size(), 64U);
   EXPECT_TRUE(with_estimates({}, life.now, {}).empty());

@@ -53,7 +53,7 @@ TEST_F(Force, LeavesThoseOwnersThatAreLeftAndGivesEveryPartitionItsCopiesAgain) 
     ASSERT_FALSE(r.owners[p].empty());
     EXPECT_EQ(r.next[p].size(), 2U);
     EXPECT_EQ(r.since[p], r.epoch) << "nobody knows what was decided elsewhere";
-    auto was_owner = [&](node_id x) { return life.now.owns(x, static_cast<partition_id>(p), 3); };
+    auto was_owner = [&](node_id x) { return life.now.owns(x, static_cast<partition_id>(p), copies{3}); };
     auto any_left = was_owner(node_id{0}) || was_owner(node_id{1});
     for (auto owner : r.owners[p])
       EXPECT_TRUE(!any_left || was_owner(owner));

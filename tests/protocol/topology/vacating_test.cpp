@@ -1,6 +1,9 @@
 #include "protocol/link/relay_routes.hpp"
+#include "protocol/message_version.hpp"
+#include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "protocol/topology/vacating.hpp"
+#include "protocol/topology/vnode_moves.hpp"
 #include "tests/protocol/topology_life.hpp"
 
 namespace crema::protocol::vacating_test {
@@ -17,6 +20,17 @@ struct cluster {
     facts.after = seconds{5};
   }
 
+  /// Adds a bucket, and deals the table anew.
+  bucket& add(const std::string& name, quorums numbers, bucket_mode mode = bucket_mode::eventual) {
+    auto& b = now.buckets.emplace_back();
+    b.name = name;
+    b.id = b.db = static_cast<bucket_id>(now.buckets.size() - 1);
+    b.mode = mode;
+    b.set(numbers);
+    now.owners = claim({}, now.members, now.partitions(), std::max(numbers.n, now.buckets[0].n));
+    return b;
+  }
+
   /// @returns true if a change has begun within this time.
   bool pass(int count) {
     for (; count > 0; --count) {
@@ -29,8 +43,10 @@ struct cluster {
       facts.seen = watch.update(now, fitness::fit, clock);
       outlook = plan_vacating(now, facts);
       if (outlook.step) {
+        auto moves = outlook.step->next.next != now.next || outlook.step->next.kept_beside != now.kept_beside;
         adopt(outlook.step->next);
-        return true;
+        if (moves)
+          return true;
       }
     }
     return false;
@@ -41,10 +57,12 @@ struct cluster {
     now = next;
   }
   void finish() {
-    while (now.job) {
+    for (int i = 0; i < 5 && now.job; ++i) {
       pass(1);
-      adopt(next_step(now, facts.plan.state).value().next);
+      if (auto step = next_step(now, facts.plan.state))
+        adopt(step->next);
     }
+    ASSERT_FALSE(now.job);
   }
   void vacate(uint32_t node) {
     down.insert(node);
@@ -57,10 +75,33 @@ struct cluster {
       count += static_cast<size_t>(std::count(row.begin(), row.end(), node_id{node}));
     return count;
   }
+  /// The fewest owners that are up in any partition of the bucket.
+  size_t live_copies(size_t bucket) const {
+    size_t fewest = SIZE_MAX;
+    for (uint32_t p = 0; p < now.partitions(); ++p) {
+      auto owners = now.owners_of(static_cast<partition_id>(p), now.buckets[bucket]);
+      EXPECT_EQ(owners.size(), now.buckets[bucket].n);
+      auto is_up = [this](node_id x) { return down.count(to_index(x)) == 0; };
+      fewest = std::min(fewest, static_cast<size_t>(std::count_if(owners.begin(), owners.end(), is_up)));
+    }
+    return fewest;
+  }
+  /// The partitions of the bucket that the node owns.
+  std::set<uint32_t> owned(size_t bucket, uint32_t node) const {
+    std::set<uint32_t> all;
+    for (uint32_t p = 0; p < now.partitions(); ++p)
+      if (now.owns(node_id{node}, static_cast<partition_id>(p), now.buckets[bucket]))
+        all.insert(p);
+    return all;
+  }
   std::string note(uint32_t node) { return outlook.notes[node_id{node}]; }
+  /// The status never counts down either.
   void expect_guard(uint32_t node, const std::string& words) {
     down.insert(node);
-    EXPECT_FALSE(pass(20));
+    for (int i = 0; i < 20; ++i) {
+      EXPECT_FALSE(pass(1));
+      EXPECT_EQ(note(node).find("will be"), std::string::npos) << note(node);
+    }
     EXPECT_NE(note(node).find(words), std::string::npos) << note(node);
   }
 
@@ -136,23 +177,269 @@ TEST(Vacating, CountsAnewAfterAnOutageAPauseOrACancel) {
   EXPECT_EQ(c.places_of(2), c.now.partitions());
 }
 
-TEST(Vacating, NamesTheGuardThatHolds) {
+TEST(Vacating, NamesTheObstacleIfNoCopyCanMove) {
   cluster{3}.expect_guard(2, "three voters");
   cluster(4, 1, {4, 3, 3}).expect_guard(3, "too few other nodes");
-  cluster(5, 3).expect_guard(2, "has no other node");
+  cluster(5, 3, {3, 2, 2, {1}}).expect_guard(2, "has no other node");
   cluster(5, 1, {3, 1, 3}).expect_guard(4, "stale reads");
   cluster(5, 1, {3, 3, 1}).expect_guard(4, "stale reads");
+  cluster(5, 1, {1, 1, 1}).expect_guard(4, "no other copy");
   cluster full{4};
   full.facts.plan.bytes = equal_sizes(64, 100);
-  full.facts.room[node_id{1}] = 1000;
+  for (uint32_t node : {0, 1, 2})
+    full.facts.room[node_id{node}] = 100;
   full.expect_guard(3, "too little room");
-  cluster busy{5};
-  busy.adopt(allowed(plan_topology(busy.now, {set_weight{"n1", 2}}, {})).after);
-  busy.expect_guard(4, "operator");
-  cluster strong{5};
-  strong.now.buckets[0].mode = bucket_mode::strong;
-  strong.adopt(deal_roles(strong.now).value());
-  strong.expect_guard(4, "without a primary");
+  cluster paused{5};
+  paused.adopt(allowed(plan_topology(paused.now, {set_weight{"n1", 2}}, {})).after);
+  paused.adopt(allowed(pause_change(paused.now, true)));
+  paused.expect_guard(4, "paused");
+}
+
+TEST(Vacating, CountsDownToThePlanThatItWillMake) {
+  cluster c{5};
+  c.add("scratch", {1, 1, 1});
+  c.down = {4};
+  c.pass(3);
+  EXPECT_EQ(c.note(4), "will be vacated in 3 s, except for the copies that cannot move: bucket scratch has no other "
+                       "copy of a partition");
+  EXPECT_FALSE(c.outlook.is_blocked);
+}
+
+TEST(Vacating, RestoresEachBucketWhateverAnotherOneCannotDo) {
+  const std::vector<quorums> immovable{{1, 1, 1}, {2, 1, 2}, {3, 1, 3}, {3, 3, 1}, {5, 3, 3}, {3, 2, 2, {1}}};
+  for (const auto& numbers : immovable) {
+    cluster c{5, 3};
+    c.add("other", numbers);
+    auto before = c.owned(1, 2);
+    c.vacate(2); // The only node of its zone.
+    EXPECT_EQ(c.live_copies(0), 3U);
+    EXPECT_EQ(c.owned(1, 2), before);
+    EXPECT_FALSE(c.now.is_readable_by(first_with_partial_vacating - 1));
+    EXPECT_FALSE(c.pass(20));
+    EXPECT_NE(c.note(2).find("bucket other"), std::string::npos) << c.note(2);
+    EXPECT_TRUE(c.outlook.is_blocked);
+
+    c.vacate(4);
+    EXPECT_EQ(c.live_copies(0), 3U);
+
+    c.down.clear();
+    while (c.pass(20))
+      c.finish();
+    EXPECT_FALSE(c.now.uses_partial_vacating());
+    EXPECT_GT(c.places_of(2), 0U);
+    EXPECT_GT(c.places_of(4), 0U);
+    EXPECT_EQ(c.live_copies(1), numbers.n);
+  }
+}
+
+TEST(Vacating, MovesTheOtherOwnersOfAKeptRow) {
+  cluster c{8, 3, {5, 3, 3, {2}}};
+  c.now.members[5].zone = "zone0"; // n2 is now alone in its zone.
+  c.add("plain", {3, 2, 2});
+  for (auto& row : c.now.owners)
+    row = {node_id{0}, node_id{1}, node_id{2}, node_id{3}, node_id{4}};
+  c.vacate(2);
+  c.vacate(4);
+  EXPECT_EQ(c.now.owners_of(0, c.now.buckets[0]),
+            (std::vector<node_id>{node_id{0}, node_id{1}, node_id{2}, node_id{3}, node_id{7}}));
+  EXPECT_EQ(c.live_copies(1), 3U);
+}
+
+TEST(Vacating, KeepsAStrongPartitionWithoutAPrimaryAndWaitsForTheOthersOnly) {
+  cluster c{5};
+  c.now.buckets[0].mode = bucket_mode::strong;
+  c.adopt(deal_roles(c.now).value());
+  c.down = {4};
+  ASSERT_TRUE(c.pass(7));
+  for (auto& [vnode, roles] : c.now.roles) {
+    auto next = owners_to_be(c.now, vnode);
+    EXPECT_EQ(std::count(next.begin(), next.end(), node_id{4}), roles.primary == node_id{4} ? 1 : 0);
+    roles.in_sync = roles.primary == node_id{4} ? std::set{node_id{4}} : std::set<node_id>{next.begin(), next.end()};
+  }
+  EXPECT_TRUE(roles_complete(c.now));
+}
+
+TEST(Vacating, TakesNoStrongReplicaFromAMemberThatIsBackWhileAnotherOneIsDown) {
+  constexpr node_id primary{0}, down{1}, back{2}, taker{3};
+  auto now = cluster{4}.now;
+  now.buckets[0].mode = bucket_mode::strong;
+  now.members[2].state = member_state::returned;
+  now.owners = {{primary, down, taker}};
+  now.kept[{0, 0}] = {primary, down, back};
+  move_facts facts{{down}, {}, {{taker, UINT64_MAX}}};
+  EXPECT_EQ(choose_moves(now, now.owners, facts, {}).kept, now.kept);
+  facts.absent.clear();
+  EXPECT_TRUE(choose_moves(now, now.owners, facts, {}).kept.empty());
+}
+
+TEST(Vacating, MovesWhatFitsOnTheDisksAndTheRestLater) {
+  cluster c{4};
+  c.facts.plan.bytes = equal_sizes(64, 100);
+  c.facts.room[node_id{1}] = 0;
+  c.vacate(3);
+  EXPECT_EQ(c.owned(0, 3).size(), 16U);
+  EXPECT_FALSE(c.pass(20));
+  c.facts.room.clear();
+  ASSERT_TRUE(c.pass(1));
+  c.finish();
+  EXPECT_EQ(c.live_copies(0), 3U);
+  EXPECT_EQ(c.now.last_vacating, c.now.epoch - 1);
+  EXPECT_TRUE(c.now.kept.empty());
+}
+
+TEST(Vacating, GivesUpTheMovesToADiskThatBecomesFull) {
+  cluster c{5};
+  c.down = {4};
+  ASSERT_TRUE(c.pass(7));
+  auto before = c.owned(0, 1);
+  c.facts.full = {node_id{1}};
+  c.facts.room[node_id{1}] = 0;
+  ASSERT_TRUE(c.pass(1));
+  c.finish();
+  EXPECT_EQ(c.owned(0, 1), before);
+  EXPECT_EQ(c.live_copies(0), 3U);
+}
+
+TEST(Vacating, CountsNoOwnerThatReportsAnIncompleteCopy) {
+  for (auto is_recent : {true, false}) {
+    cluster c{5};
+    const auto& row = c.now.owners[0];
+    auto absent = to_index(std::max(row[0], row[1]));
+    c.facts.plan.doubts.incomplete[row[2]] = {{0, 0}};
+    c.facts.reported_in[row[2]] = is_recent ? UINT64_MAX : 0;
+    c.vacate(absent);
+    EXPECT_EQ(c.owned(0, absent), is_recent ? std::set<uint32_t>{0} : std::set<uint32_t>{});
+  }
+}
+
+TEST(Vacating, LetsAReturnedMemberTakeTheCopiesThatCouldNotMove) {
+  cluster c{5};
+  c.add("wide", {4, 3, 3});
+  c.vacate(4);
+  c.vacate(3);
+  c.down = {3};
+  c.facts.plan.state.progress[node_id{4}].former = 1; // It cannot hand over its writes to the absent owner.
+  ASSERT_TRUE(c.pass(9));
+  c.finish();
+  EXPECT_EQ(c.live_copies(1), 4U);
+}
+
+TEST(Vacating, KeepsNoRowsAndGivesNoEarlyVoteBesideAnOlderRelease) {
+  cluster mixed{5}, plain{5};
+  mixed.facts.too_old_for_parts = plain.facts.too_old_for_parts = "n1 is too old";
+  mixed.add("scratch", {1, 1, 1});
+  mixed.expect_guard(4, "bucket scratch has no other copy of a partition, and n1 is too old");
+  plain.vacate(4);
+  plain.down.clear();
+  while (!plain.pass(1))
+    EXPECT_TRUE(plain.now.is_readable_by(first_with_sites));
+  EXPECT_TRUE(plain.now.is_readable_by(first_with_sites));
+}
+
+TEST(Vacating, LetsPlansGoOnAroundKeptRows) {
+  const std::vector<topology_change> changes{join_node{node_named(9, "zone0")}, leave_node{"n0"}, set_weight{"n1", 3}};
+  for (const auto& change : changes) {
+    cluster c{5, 3};
+    c.add("zoned", {3, 2, 2, {1}});
+    c.add("scratch", {1, 1, 1});
+    c.now.owners = claim({}, c.now.members, 64, 3);
+    auto scratch = c.owned(2, 2);
+    c.vacate(2);
+    c.adopt(allowed(plan_topology(c.now, {change}, c.facts.plan)).after);
+    c.finish();
+    EXPECT_EQ(c.live_copies(0), 3U);
+    EXPECT_EQ(c.live_copies(1), 2U);
+    EXPECT_EQ(c.owned(1, 2).size(), 64U);
+    EXPECT_EQ(c.owned(2, 2), scratch);
+  }
+}
+
+TEST(Vacating, WarnsThatARemovalLosesTheKeptRows) {
+  cluster c{5};
+  c.add("scratch", {1, 1, 1});
+  c.vacate(4);
+  auto plan = allowed(plan_topology(c.now, {remove_node{"n4"}}, c.facts.plan));
+  EXPECT_EQ(plan.lost, c.owned(1, 4).size());
+  EXPECT_FALSE(plan.warnings.empty());
+  auto before = c.now;
+  c.adopt(plan.after);
+  EXPECT_EQ(c.now.since_of(before.kept.begin()->first.partition), c.now.epoch);
+  EXPECT_EQ(allowed(cancel_change(c.now)).kept, before.kept);
+  c.finish();
+  EXPECT_EQ(c.live_copies(1), 1U);
+  EXPECT_TRUE(c.now.kept.empty());
+}
+
+TEST(Vacating, RefusesARemovalThatLeavesNoNodeForTheKeptCopies) {
+  cluster c{5};
+  c.add("wide", {5, 3, 3});
+  c.vacate(4);
+  EXPECT_NE(why_refused(plan_topology(c.now, {remove_node{"n4"}}, c.facts.plan)).find("only 4"), std::string::npos);
+}
+
+TEST(Vacating, JoinsAnOperatorsChangeThatADeathHasStalled) {
+  cluster c{5};
+  c.adopt(allowed(plan_topology(c.now, {set_weight{"n4", 2}}, {})).after);
+  c.vacate(4);
+  EXPECT_EQ(c.live_copies(0), 3U);
+}
+
+TEST(Vacating, ConfinesTheOutageOfASiteToThatSite) {
+  cluster c{9, 3};
+  auto before = c.owned(0, 2);
+  c.down = {2, 5};
+  c.vacate(3);
+  EXPECT_EQ(c.owned(0, 2), before);
+  EXPECT_FALSE(c.now.is_vacated(node_id{2}));
+  for (auto p : c.owned(0, 3))
+    EXPECT_TRUE(c.owned(0, 2).count(p) + c.owned(0, 5).count(p) > 0) << "Two of its three owners are up.";
+  c.down = {3};
+  ASSERT_TRUE(c.pass(2));
+  c.finish();
+  EXPECT_EQ(c.live_copies(0), 3U);
+}
+
+TEST(Vacating, CountsNoOutageInAZoneWhoseNodesAreReplaced) {
+  for (auto waits : {true, false}) { // The next newcomer may also come before the last dead one is vacated.
+    cluster c{3, 3};
+    c.now.settings = c.now.settings.with({{setting::served, "on"}});
+    for (uint32_t dead : {2, 3, 4}) {
+      c.down.insert(dead);
+      c.adopt(allowed(plan_admission(c.now, node_named(dead + 1, "zone2"), c.facts.plan)).after);
+      if (waits || dead == 4)
+        c.vacate(dead);
+    }
+    EXPECT_EQ(c.live_copies(0), 3U);
+  }
+}
+
+TEST(Vacating, TreatsASlowMemberAsAbsentUnlessAnotherNodeReachesIt) {
+  cluster c{5};
+  c.states[4] = fitness::slow;
+  c.heard_by_peers = {node_id{4}};
+  EXPECT_FALSE(c.pass(20));
+  c.heard_by_peers.clear();
+  ASSERT_TRUE(c.pass(7));
+  c.finish();
+  c.vacate(3);
+  EXPECT_EQ(c.places_of(4), 0U);
+  EXPECT_FALSE(c.now.members[4].votes());
+}
+
+TEST(Vacating, GivesTheVoteBackAtOnceAndTakesItAgain) {
+  cluster c{6};
+  c.vacate(5);
+  c.down.insert(4);
+  ASSERT_TRUE(c.pass(7));
+  c.down = {4};
+  c.pass(1);
+  EXPECT_TRUE(c.now.members[5].votes()) << "A change is under way, and another member is away.";
+  EXPECT_TRUE(c.now.members[5].is_vacated());
+  c.down = {4, 5};
+  c.pass(4);
+  EXPECT_TRUE(c.now.members[5].votes());
+  c.pass(3);
+  EXPECT_FALSE(c.now.members[5].votes());
 }
 
 TEST(Vacating, CountsLocalQuorumsInEachZone) {
@@ -163,7 +450,10 @@ TEST(Vacating, CountsLocalQuorumsInEachZone) {
   apart.vacate(9);
   EXPECT_EQ(apart.places_of(8) + apart.places_of(9), 0U);
   together.down = {7};
-  together.expect_guard(9, "stale reads");
+  together.vacate(9);
+  for (auto p : together.owned(0, 9))
+    EXPECT_EQ(together.owned(0, 7).count(p), 1U) << "Its zone has a majority.";
+  EXPECT_FALSE(together.owned(0, 9).empty());
 }
 
 TEST(Vacating, PlansAgainAfterASecondDeath) {
@@ -174,13 +464,18 @@ TEST(Vacating, PlansAgainAfterASecondDeath) {
   EXPECT_EQ(c.places_of(3) + c.places_of(4), 0U);
 }
 
-TEST(Vacating, ReportsASecondDeathThatStallsIt) {
+TEST(Vacating, GivesUpOnlyTheMovesThatASecondDeathStalls) {
   cluster c{5};
+  auto third = c.owned(0, 3), fourth = c.owned(0, 4);
+  std::set<uint32_t> both;
+  std::set_intersection(third.begin(), third.end(), fourth.begin(), fourth.end(), std::inserter(both, both.end()));
   c.down = {4};
   ASSERT_TRUE(c.pass(7));
-  c.down = {3};
-  c.expect_guard(4, "is being vacated, but bucket default has too few owners up");
-  EXPECT_TRUE(c.outlook.is_blocked);
+  c.vacate(3);
+  EXPECT_EQ(c.owned(0, 3), both);
+  EXPECT_EQ(c.owned(0, 4), both);
+  c.pass(1);
+  EXPECT_NE(c.note(4).find("bucket default has too few owners up"), std::string::npos) << c.note(4);
 }
 
 TEST(Vacating, WaitsOnlyForTheNewOwnersOfAStrongPartition) {
@@ -237,7 +532,7 @@ TEST(Vacating, LetsAReturnedMemberStandInForTheNextAbsentOne) {
 TEST(Vacating, LetsAReturnedMemberStandInForOneThatIsRemoved) {
   for (auto c : {cluster{4}, cluster{6, 2, {4, 3, 3, {2}}}}) {
     c.vacate(3);
-    c.adopt(allowed(plan_topology(c.now, {set_weight{"n0", 2}}, {})).after);
+    c.facts.after = {};
     c.down = {1};
     EXPECT_FALSE(c.pass(20));
     EXPECT_NE(why_refused(plan_topology(c.now, {remove_node{"n1"}}, c.facts.plan)), "");

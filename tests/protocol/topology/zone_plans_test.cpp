@@ -117,7 +117,7 @@ TEST_F(ZonePlans, ANewBucketGetsItsPlacesWithoutAJob) {
     EXPECT_FALSE(now.job) << layout;
     EXPECT_EQ(now.buckets.at(1).zones.n_per_zone, 3U);
     for (partition_id p = 0; p < 16; ++p)
-      EXPECT_EQ(now.owners_of(p, 3), before.owners_of(p, 3));
+      EXPECT_EQ(now.owners_of(p, copies{3}), before.owners_of(p, copies{3}));
     finish();
   }
 }

@@ -1,0 +1,217 @@
+#include "protocol/topology/vnode_moves.hpp"
+
+#include "protocol/ring/vacated_owners.hpp"
+#include "protocol/ring/zone_copies.hpp"
+#include "protocol/ring/zone_overlap.hpp"
+#include "protocol/topology/topology_copies.hpp"
+#include "protocol/topology/topology_draft.hpp"
+#include "protocol/topology/topology_roles.hpp"
+
+#include <algorithm>
+#include <cassert>
+
+namespace crema::protocol {
+
+namespace {
+
+using owner_row = std::vector<node_id>;
+
+bool is_in_row(const owner_row& row, node_id node) { return std::find(row.begin(), row.end(), node) != row.end(); }
+
+bool have_same_nodes(const owner_row& a, const owner_row& b) {
+  return std::is_permutation(a.begin(), a.end(), b.begin(), b.end());
+}
+
+/// The choice for one vnode. Obstacles are phrases that follow the name of the bucket.
+class vnode_choice {
+public:
+  vnode_choice(const ring& x, const bucket& b, partition_id partition, const move_facts& facts, uint64_t size)
+      : ring_(x), bucket_(b), partition_(partition), facts_(facts), size_(size), numbers_(numbers_to_be(x, b)),
+        owners_(x.owners_of(partition, b)), running_(owners_to_be(x, {b.id, partition})) {
+    auto departs = [&x](node_id node) { return x.find(node)->departs(); };
+    auto is_vacated = [&x](node_id node) { return x.is_vacated(node); };
+    must_move_ = (x.joint() && b.other) || std::any_of(owners_.begin(), owners_.end(), departs) ||
+                 (facts.has_ordered_moves && !have_same_nodes(owners_, running_) &&
+                  std::none_of(owners_.begin(), owners_.end(), is_vacated));
+  }
+
+  /// The owners that the vnode has or is moving to.
+  const owner_row& running() const { return running_; }
+  bool is_newcomer(node_id node) const { return !is_in_row(owners_, node) && !is_in_row(running_, node); }
+
+  /// @returns the next owners, and the obstacle unless they are the `wanted` ones.
+  std::pair<owner_row, std::string> choose(const owner_row& wanted) const {
+    auto why = obstacle_to(wanted);
+    if (why.empty())
+      return {wanted, why};
+    auto refilled = with_takers(wanted, why);
+    auto obstacle = obstacle_to(refilled);
+    if (obstacle.empty())
+      return {refilled, why};
+    return {must_move_ || obstacle_to(running_).empty() ? running_ : owners_, obstacle};
+  }
+
+private:
+  std::string obstacle_to(const owner_row& row) const {
+    if (!must_move_ && have_same_nodes(row, owners_))
+      return {};
+    auto is_under_way = have_same_nodes(row, running_);
+    if (must_move_ && is_under_way)
+      return {};
+    if (row.size() < running_.size())
+      return "has too few other nodes to hold all copies";
+    if (numbers_.zones.n_per_zone != 0 &&
+        owners_by_zone(row, numbers_.n, ring_.members) != owners_by_zone(running_, numbers_.n, ring_.members))
+      return "must keep its copies in each zone";
+    for (auto node : row)
+      if (is_newcomer(node) ? !has_room(node) : is_lost_next_owner(node))
+        return "finds no node that is up and has room";
+    if (must_move_)
+      return {};
+    const auto& away = is_under_way ? facts_.long_absent : facts_.absent;
+    auto is_live = [&away](node_id x) { return away.count(x) == 0; };
+    auto roles = ring_.roles.find({bucket_.id, partition_}); // A next owner may already be the primary.
+    if (std::none_of(owners_.begin(), owners_.end(), is_live) &&
+        (roles == ring_.roles.end() || !is_live(roles->second.primary)))
+      return "has no other copy of a partition";
+    return bucket_.has_primaries() ? obstacle_in_roles(row, is_live, is_under_way) : obstacle_in_quorums(is_live);
+  }
+
+  bool has_room(node_id node) const {
+    auto room = facts_.room.find(node);
+    return room != facts_.room.end() && room->second > size_;
+  }
+
+  /// True if a full disk keeps the node from getting its copy.
+  bool is_shut_out(node_id node) const {
+    auto roles = ring_.roles.find({bucket_.id, partition_});
+    return facts_.full.count(node) > 0 && (roles == ring_.roles.end() || roles->second.in_sync.count(node) == 0);
+  }
+
+  bool is_lost_next_owner(node_id node) const {
+    return !is_in_row(owners_, node) &&
+           (ring_.is_vacated(node) || (!must_move_ && (facts_.long_absent.count(node) > 0 || is_shut_out(node))));
+  }
+
+  template <class Live>
+  std::string obstacle_in_roles(const owner_row& row, Live is_live, bool is_under_way) const {
+    auto roles = ring_.roles.find({bucket_.id, partition_});
+    auto will_be_sure = is_under_way && std::all_of(owners_.begin(), owners_.end(), is_live);
+    if (roles != ring_.roles.end() && (!is_live(roles->second.primary) || (roles->second.unsure() && !will_be_sure)))
+      return "has a partition without a primary";
+    // A primary drops a replica that is in sync only when all next owners are.
+    auto can_sync = [&](node_id x) { return is_live(x) && !is_shut_out(x); };
+    auto is_dropped = [&](node_id x) { return can_sync(x) && !is_in_row(row, x); };
+    if (std::any_of(owners_.begin(), owners_.end(), is_dropped) && !std::all_of(row.begin(), row.end(), can_sync))
+      return "would give up a replica while another one is down";
+    return {};
+  }
+
+  template <class Live>
+  std::string obstacle_in_quorums(Live is_live) const {
+    auto is_sound = [&](node_id x) {
+      auto lacks = facts_.incomplete.find(x);
+      return is_live(x) && (lacks == facts_.incomplete.end() || lacks->second.count({bucket_.id, partition_}) == 0);
+    };
+    auto is_dispensable = [&](node_id x) {
+      return is_live(x) || is_excused(ring_, x, bucket_, bucket_.present(), owners_.size());
+    };
+    auto overlap = [&](auto counts, uint32_t quorum, bool is_local) {
+      return static_cast<size_t>(std::count_if(owners_.begin(), owners_.end(), counts)) + quorum > owners_.size() ||
+             (is_local && overlaps_each_zone(ring_, bucket_, owners_, counts));
+    };
+    auto suffice =
+        (std::any_of(owners_.begin(), owners_.end(), is_sound) &&
+         std::all_of(owners_.begin(), owners_.end(), is_dispensable)) ||
+        (overlap(is_live, bucket_.r, bucket_.zones.local_r) && overlap(is_sound, bucket_.w, bucket_.zones.local_w));
+    return suffice ? "" : "has too few owners up to move a partition without stale reads";
+  }
+
+  /// The running row with other members in place of those that are vacated, or lost before they got their copy.
+  /// @param why is set if a place finds no taker.
+  owner_row with_takers(const owner_row& wanted, std::string& why) const {
+    auto row = running_;
+    for (auto& holder : row) {
+      if (!ring_.is_vacated(holder) && !is_lost_next_owner(holder))
+        continue;
+      std::vector<node_id> takers;
+      for (const auto& entry : facts_.room)
+        if (!is_in_row(row, entry.first) && may_replace(*ring_.find(entry.first), *ring_.find(holder)))
+          takers.push_back(entry.first);
+      auto merit = [&](node_id x) {
+        auto lacks = [&](std::string member::*what) {
+          return std::none_of(row.begin(), row.end(),
+                              [&](node_id n) { return n != holder && ring_.find(n)->*what == ring_.find(x)->*what; });
+        };
+        // The last part spreads the partitions over equal takers.
+        return std::tuple{has_room(x), lacks(&member::host), lacks(&member::zone), is_in_row(wanted, x),
+                          (to_index(x) + partition_) % ring_.members.size()};
+      };
+      auto best = std::max_element(takers.begin(), takers.end(), [&](auto a, auto b) { return merit(a) < merit(b); });
+      if (best == takers.end())
+        why = lack_of_takers(*ring_.find(holder));
+      else if (!has_room(*best))
+        why = "finds too little room on the disks of the other nodes";
+      else
+        holder = *best;
+    }
+    return row;
+  }
+
+  bool may_replace(const member& taker, const member& holder) const {
+    return (numbers_.zones.n_per_zone == 0 || taker.zone == holder.zone) &&
+           ring_.group_of(taker.id) == ring_.group_of(holder.id);
+  }
+
+  std::string lack_of_takers(const member& holder) const {
+    if (numbers_.zones.n_per_zone != 0)
+      return "has n_per_zone, and zone \"" + holder.zone + "\" has no other node up for its copies";
+    return ring_.groups.empty() ? "has too few other nodes up to hold all copies"
+                                : "has no spare node up in the member's group";
+  }
+
+  const ring& ring_;
+  const bucket& bucket_;
+  partition_id partition_;
+  const move_facts& facts_;
+  uint64_t size_;
+  quorums numbers_;
+  owner_row owners_, running_;
+  bool must_move_ = false; // The job under way cannot end with the present owners.
+};
+
+void choose_move(const ring& x, const bucket& b, partition_id partition, owner_row wanted, uint64_t size,
+                 move_facts& facts, vnode_moves& out) {
+  wanted.resize(std::min<size_t>(wanted.size(), numbers_to_be(x, b).n));
+  vnode_choice choice{x, b, partition, facts, size};
+  auto [row, obstacle] = choice.choose(wanted);
+  assert(row.size() >= std::min(choice.running().size(), x.owners_of(partition, b).size()));
+  for (auto node : row)
+    if (x.is_vacated(node))
+      out.stuck.try_emplace(node, "bucket " + b.name + " " + obstacle);
+    else if (choice.is_newcomer(node))
+      facts.room.at(node) -= size;
+  for (auto node : choice.running())
+    if (x.is_vacated(node) && !is_in_row(row, node))
+      out.relieved.insert(node);
+  if (have_same_nodes(row, wanted))
+    return;
+  if (out.kept.empty())
+    out.first_exception = "bucket " + b.name + " " + obstacle;
+  out.kept.emplace(vnode_id{b.id, partition}, std::move(row));
+}
+
+} // namespace
+
+vnode_moves choose_moves(const ring& x, const ring_table& table, move_facts facts, const bytes_by_vnode& bytes) {
+  vnode_moves out;
+  for (const auto* all : {&x.buckets, &x.hidden})
+    for (const auto& b : *all)
+      for (auto partition : partitions_in_use(x, b)) {
+        auto size = bytes.find({b.id, partition});
+        choose_move(x, b, partition, table[partition], size != bytes.end() ? size->second : 0, facts, out);
+      }
+  return out;
+}
+
+} // namespace crema::protocol
