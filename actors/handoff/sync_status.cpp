@@ -11,7 +11,7 @@ size_t sync_status::incomplete() const {
   size_t owned = 0;
   for (const auto& b : ctx_.ring->buckets)
     for (size_t p = 0; p < ctx_.ring->owners.size() && !b.has_primaries(); ++p)
-      owned += ctx_.ring->owns(ctx_.env->self, static_cast<partition_id>(p), b.n) ? 1 : 0;
+      owned += ctx_.ring->owns(ctx_.env->self, static_cast<partition_id>(p), b) ? 1 : 0;
   return owned;
 }
 

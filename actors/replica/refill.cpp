@@ -172,7 +172,7 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
     return at->progress;
   }
   const auto& ring = vnodes_.ring();
-  if (!at->whole() && !ring.owns(env_->self, at->id.partition, ring.find_bucket(at->id.bucket)->n) &&
+  if (!at->whole() && !ring.owns(env_->self, at->id.partition, *ring.find_bucket(at->id.bucket)) &&
       waits_for_tombstones(vnodes_, at->id.partition, env_->shared->disks.own_state()))
     return std::nullopt;
   if (!at->whole())

@@ -34,8 +34,7 @@ protocol::vacating_outlook outlook_of(ring_manager_state& st) {
     for (const auto& [index, report] : st.sizes->reports())
       facts.reported_in[static_cast<node_id>(index)] = report.epoch_voted;
     facts.too_old = too_old_for_settings(st, first_with_sites, "vacating needs");
-    // Anti-entropy and the tools still look owners up by N, and would miss kept rows.
-    facts.too_old_for_parts = "this release vacates a member only as a whole";
+    facts.too_old_for_parts = too_old_for_settings(st, first_with_partial_vacating, "vacating in part needs");
     facts.plan = given_to_force(st).plan;
   }
   return protocol::plan_vacating(st.ring(), facts);

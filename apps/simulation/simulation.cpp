@@ -307,7 +307,7 @@ private:
     const auto& ring = world_.newest_ring();
     return std::all_of(ring.roles.begin(), ring.roles.end(), [&ring](const auto& x) {
       const auto* bucket = ring.find_bucket(x.first.bucket);
-      return bucket == nullptr || x.second.in_sync.size() >= ring.owners_of(x.first.partition, bucket->n).size();
+      return bucket == nullptr || x.second.in_sync.size() >= ring.owners_of(x.first.partition, *bucket).size();
     });
   }
 

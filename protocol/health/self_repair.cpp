@@ -47,7 +47,7 @@ public:
 
   /// Empty if the partition can do without this node.
   std::string lack_of_copies(const bucket& b, partition_id partition) const {
-    auto others = ring_.owners_of(partition, b.n);
+    auto others = ring_.owners_of(partition, b);
     auto owners = others.size();
     others.erase(std::remove(others.begin(), others.end(), self_), others.end());
     if (others.empty())

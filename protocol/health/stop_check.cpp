@@ -17,7 +17,7 @@ std::string catching_up_in(const member& m, const bucket& b) { return m.name + "
 bool is_counted_on(const ring& ring, const member& m) {
   return !m.is_vacated() || std::any_of(ring.buckets.begin(), ring.buckets.end(), [&](const bucket& b) {
     auto used = partitions_in_use(ring, b);
-    return b.n > 1 && std::any_of(used.begin(), used.end(), [&](partition_id p) { return ring.owns(m.id, p, b.n); });
+    return b.n > 1 && std::any_of(used.begin(), used.end(), [&](partition_id p) { return ring.owns(m.id, p, b); });
   });
 }
 
@@ -34,7 +34,7 @@ std::string own_obstacle_to_stop(const ring& ring, const node_facts& facts, cons
   for (const auto& [vnode, roles] : ring.roles)
     if (roles.in_sync.count(me->id) == 0 && facts.up.count(roles.primary) > 0) {
       const auto* b = ring.find_bucket(vnode.bucket);
-      if (b == nullptr || !ring.owns(me->id, vnode.partition, b->n))
+      if (b == nullptr || !ring.owns(me->id, vnode.partition, *b))
         continue;
       if (auto next = owners_to_be(ring, vnode); std::count(next.begin(), next.end(), me->id) > 0)
         return catching_up_in(*me, *b);

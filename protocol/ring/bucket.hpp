@@ -162,7 +162,7 @@ struct copies {
   uint32_t now = 0, beside = 0;
   bool change = false;           ///< They, or how many of them must answer.
   std::optional<bucket_id> of{}; ///< The bucket, whose kept rows take precedence. None: only the tables count.
-  copies(uint32_t n) : now(n), beside(n) {}
+  explicit copies(uint32_t n) : now(n), beside(n) {}
   copies(const bucket& b) : now(b.n), beside(b.beside().n), change(b.other.has_value()), of(b.id) {}
 };
 

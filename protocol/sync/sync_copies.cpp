@@ -151,7 +151,7 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
 
 /// Does a change of the bucket's numbers make this node meet the other owners although it has the vnode?
 bool sync_planner::owner_must_meet(const bucket& bucket, partition_id partition) const {
-  if (!ring_->joint() || !bucket.owners_must_meet() || !ring_->owns(self_, partition, bucket.n))
+  if (!ring_->joint() || !bucket.owners_must_meet() || !ring_->owns(self_, partition, bucket))
     return false;
   auto to_be = ring_->also_written(partition, bucket);
   return std::find(to_be.begin(), to_be.end(), self_) != to_be.end();

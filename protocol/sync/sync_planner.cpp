@@ -57,7 +57,7 @@ std::vector<node_id> sync_planner::owners_of(vnode_id vnode) const {
   const auto* bucket = ring_->find_bucket(vnode.bucket);
   if (bucket == nullptr || vnode.partition >= ring_->owners.size())
     return {};
-  return ring_->owners_of(vnode.partition, bucket->n);
+  return ring_->owners_of(vnode.partition, *bucket);
 }
 
 std::vector<node_id> sync_planner::holders_of(vnode_id vnode) const {
@@ -88,7 +88,7 @@ std::vector<vnode_id> sync_planner::owned() const {
 
 bool sync_planner::owns(node_id node, vnode_id vnode) const {
   const auto* bucket = ring_->find_bucket(vnode.bucket);
-  return bucket != nullptr && ring_->owns(node, vnode.partition, bucket->n);
+  return bucket != nullptr && ring_->owns(node, vnode.partition, *bucket);
 }
 
 bool sync_planner::holds(node_id node, vnode_id vnode) const {

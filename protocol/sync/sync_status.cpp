@@ -182,7 +182,7 @@ sync_planner::progress sync_planner::moving() const {
         result.got += v != own_.end() && v->second.note.complete() && v->second.meets && v->second.meets->met &&
                       v->second.meets->since == ring_->since_of(partition);
       }
-      if (ring_->owns(self_, partition, bucket.n) || !ring_->holds(self_, partition, bucket))
+      if (ring_->owns(self_, partition, bucket) || !ring_->holds(self_, partition, bucket))
         continue;
       ++result.to_get;
       result.got += v != own_.end() && v->second.note.complete() && v->second.facts.epoch >= ring_->since_of(partition);

@@ -9,7 +9,7 @@ namespace crema::protocol {
 bool begins_complete(const ring& ring, node_id self, uint64_t directory, const bucket& bucket, partition_id partition) {
   const auto* member = ring.find(self);
   return bucket.created > 1 && member != nullptr && directory != 0 && member->directory == directory &&
-         member->named <= bucket.created && ring.owns(self, partition, bucket.n);
+         member->named <= bucket.created && ring.owns(self, partition, bucket);
 }
 
 std::optional<vnode_state> state_of_owner(const ring& ring, node_id self, vnode_id vnode, vnode_role role,
@@ -19,7 +19,7 @@ std::optional<vnode_state> state_of_owner(const ring& ring, node_id self, vnode_
   // A next owner is complete by what it has learned from owners that knew of this change, and of no earlier one
   // (docs/internals/membership.md, rule R3).
   auto learned_before = state == vnode_state::complete && epoch < ring.since_of(vnode.partition) &&
-                        !ring.owns(self, vnode.partition, ring.find_bucket(vnode.bucket)->n);
+                        !ring.owns(self, vnode.partition, *ring.find_bucket(vnode.bucket));
   return learned_before && !planted(bug::copy_kept) ? std::optional{vnode_state::catching_up} : std::nullopt;
 }
 
@@ -29,7 +29,7 @@ bool opens(const ring& ring, const opening_task& task, vnode_role role, vnode_st
 }
 
 bool is_orphaned(const ring& ring, vnode_id vnode) {
-  auto owners = ring.owners_of(vnode.partition, ring.find_bucket(vnode.bucket)->n);
+  auto owners = ring.owners_of(vnode.partition, *ring.find_bucket(vnode.bucket));
   return !planted(bug::orphans_wait) && std::all_of(owners.begin(), owners.end(), [&ring](node_id owner) {
     const auto* m = ring.find(owner);
     return m == nullptr || m->state == member_state::gone;

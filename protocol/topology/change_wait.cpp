@@ -85,14 +85,14 @@ private:
     std::set<node_id> waiting;
     for_each_leaderless([&](const bucket& b, partition_id partition) {
       for (auto node : now_.also_written(partition, b)) {
-        auto is_new = !now_.owns(node, partition, b.n);
+        auto is_new = !now_.owns(node, partition, b);
         auto told = progress_of(node);
         if (!(is_new || b.owners_must_meet()) || (told.epoch == now_.epoch && told.got == told.to_get))
           continue;
         waiting.insert(node);
         is_new ? need_as_receiver(node) : need(node, hindered_.absent);
-        if (!hindered_.absent.empty() && !can_meet_enough(b, now_.owners_of(partition, b.n)))
-          need_all(now_.owners_of(partition, b.n));
+        if (!hindered_.absent.empty() && !can_meet_enough(b, now_.owners_of(partition, b)))
+          need_all(now_.owners_of(partition, b));
       }
     });
     if (!waiting.empty())
@@ -166,7 +166,7 @@ private:
     for_each_leaderless([&](const bucket& b, partition_id partition) {
       auto former = now_.also_written(partition, b);
       if (b.sloppy || now_.former.empty() || std::any_of(former.begin(), former.end(), hands_over))
-        for (auto owner : now_.owners_of(partition, b.n))
+        for (auto owner : now_.owners_of(partition, b))
           need_as_receiver(owner);
     });
   }

@@ -51,7 +51,7 @@ private:
   }
 
   acknowledgers acknowledgers_of(const bucket& b, partition_id partition) const {
-    auto owners = now_.owners_of(partition, b.n);
+    auto owners = now_.owners_of(partition, b);
     if (b.has_primaries()) {
       auto roles = now_.roles.find({b.id, partition});
       if (roles == now_.roles.end())
@@ -80,7 +80,7 @@ private:
     auto lacks = doubts_.incomplete.find(node);
     if (lacks == doubts_.incomplete.end())
       return true;
-    if (now_.owns(node, partition, b.n))
+    if (now_.owns(node, partition, b))
       return lacks->second.count({b.id, partition}) == 0;
     auto first = lacks->second.lower_bound({b.id, 0});
     return first == lacks->second.end() || first->bucket != b.id;
@@ -91,7 +91,7 @@ private:
     std::set<node_id> doubted;
     auto loses_any = is_outdated;
     for (auto partition : partitions_in_use(now_, b)) {
-      auto owners = now_.owners_of(partition, b.n);
+      auto owners = now_.owners_of(partition, b);
       if (std::all_of(owners.begin(), owners.end(), [this](node_id x) { return is_gone(x); })) {
         loses_any = true; // The plan counts the partition as lost.
         continue;
@@ -153,7 +153,7 @@ std::set<vnode_id> owned_but_not_in(const ring& now, node_id node, const std::ve
   std::set<vnode_id> lacking;
   for (const auto& b : now.buckets)
     for (uint32_t p = 0; p < now.partitions() && !b.has_primaries(); ++p)
-      if (now.owns(node, static_cast<partition_id>(p), b.n))
+      if (now.owns(node, static_cast<partition_id>(p), b))
         lacking.insert({b.id, static_cast<partition_id>(p)});
   for (auto vnode : complete)
     lacking.erase(vnode);

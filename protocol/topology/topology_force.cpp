@@ -1,4 +1,5 @@
 #include "protocol/topology/topology_force.hpp"
+#include "protocol/topology/kept_in_plans.hpp"
 
 #include "base/counted_noun.hpp"
 #include "protocol/partition_ranges.hpp"
@@ -20,7 +21,7 @@ namespace crema::protocol {
 
 namespace {
 
-bool votes(const member& m) { return m.state != member_state::joining && !m.is_vacated(); }
+bool votes(const member& m) { return m.votes() || m.state == member_state::gone; }
 
 class forcing {
 public:
@@ -51,7 +52,9 @@ public:
     plan.nodes = shares(now_, owners_in_use(now_), in_use(settles ? base.owners : wanted, widest(places_of(base))),
                         now_.members);
     base.job = job_of(base, settles);
-    if (!settles && (wanted != base.owners || change_quorums(base.buckets)))
+    if (!settles)
+      base.kept_beside = next_kept_rows(base, wanted);
+    if (!settles && (wanted != base.owners || base.kept_beside != base.kept || change_quorums(base.buckets)))
       base.next = std::move(wanted);
     keep_roles_of_members(base);
     plan.after = numbered(std::move(base));
@@ -171,6 +174,8 @@ private:
       }
       if (m.is_vacated() ? !stays_vacated(m) : now_.former.empty())
         m.state = member_state::full;
+      else if (m.is_vacated())
+        m.state = member_state::vacated;
       base.members.push_back(std::move(m));
     }
     take_out_of_groups(base.groups, [this](node_id x) { return lost_.count(x) > 0; });
@@ -195,6 +200,16 @@ private:
           draft.owners_per_partition,
           base.groups.empty() ? std::min(base.former.empty() ? b.beside().n : b.n, copies_max) : b.least_copies());
     return draft;
+  }
+
+  static kept_rows next_kept_rows(const ring& base, const ring_table& wanted) {
+    topology_draft draft;
+    draft.members = base.members;
+    draft.groups = base.groups;
+    draft.buckets = base.buckets;
+    for (auto& b : draft.buckets)
+      b.set(b.beside());
+    return rows_kept_by_plan(base, draft, wanted);
   }
 
   /// Numbers that no longer fit are lowered, because a forced epoch cannot be refused for them.
@@ -255,7 +270,7 @@ private:
     std::set<uint32_t> lost;
     for (const auto& b : now_.buckets)
       for (auto partition : partitions_in_use(now_, b))
-        if (auto owners = now_.owners_of(partition, b.n);
+        if (auto owners = now_.owners_of(partition, b);
             std::all_of(owners.begin(), owners.end(), [this](node_id x) { return lost_.count(x) > 0; }))
           lost.insert(partition);
     plan.lost = static_cast<uint32_t>(lost.size());

@@ -102,7 +102,7 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     size_t copied = 0;
     for (uint32_t p = 0; p < b.partition_count(after.partitions()); ++p)
       for (auto node : after.holders_of(static_cast<partition_id>(p), b))
-        copied += after.owns(node, static_cast<partition_id>(p), b.n) ? 0 : 1;
+        copied += after.owns(node, static_cast<partition_id>(p), b) ? 0 : 1;
     result.push_back("bucket " + b.name + ": " + copies_in_words(wanted.n) + " copies instead of " +
                      copies_in_words(had.n) + ", " + number(copied, "vnode") + " to be copied");
   }

@@ -69,11 +69,19 @@ TEST(RingAudit, FindsAZoneWithTooFewOwnersAndAVacatedOwner) {
   EXPECT_NE(fault_of_table(ring), "");
 }
 
-TEST(RingAudit, ExcusesOnlyTheAbsencesThatAGuardCovers) {
-  EXPECT_FALSE(may_block_vacating(two_sites(), {e1}));
-  EXPECT_FALSE(may_block_vacating(two_sites(), {e1, w3}));
-  EXPECT_TRUE(may_block_vacating(two_sites(), {e1, e3}));
-  EXPECT_TRUE(may_block_vacating(two_sites(), {e1, w1}));
+TEST(RingAudit, ExcusesOnlyTheCopiesThatCannotMove) {
+  auto ring = two_sites();
+  EXPECT_FALSE(may_block_vacating(ring, {e1}));
+  EXPECT_FALSE(may_block_vacating(ring, {e1, w3}));
+  EXPECT_TRUE(may_block_vacating(ring, {e1, e3}));
+  EXPECT_TRUE(may_block_vacating(ring, {e1, w1}));
+  auto& scratch = ring.buckets.emplace_back();
+  scratch.id = 1;
+  scratch.set({1, 1, 1});
+  EXPECT_FALSE(may_block_vacating(ring, {e1}));
+  ring.owners = {{e3, w1, e2, w2}};
+  ring.kept[{1, 0}] = {e1};
+  EXPECT_TRUE(may_block_vacating(ring, {e1}));
 }
 
 } // namespace crema::simulation::test::sites

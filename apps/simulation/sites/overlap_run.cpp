@@ -156,7 +156,7 @@ private:
       x.name = fmt::format("partition {} of {}", p, b.name);
       x.mode = b.mode;
       x.is_per_zone = b.counts_per_zone();
-      x.sets = {set_of(ring.owners_of(p, b.n), b, b.present())};
+      x.sets = {set_of(ring.owners_of(p, b), b, b.present())};
       if (auto others = ring.also_written(p, b); !others.empty())
         x.sets.push_back(set_of(others, b, b.beside()));
       for (size_t n = 0; n < w_.nodes(); ++n)
@@ -172,7 +172,7 @@ private:
     for (size_t i = 0; i < seen.size(); ++i) {
       auto vnode = probes_.vnodes()[i];
       seen[i].copies = 0;
-      for (auto id : ring.owners_of(vnode.partition, ring.find_bucket(vnode.bucket)->n))
+      for (auto id : ring.owners_of(vnode.partition, *ring.find_bucket(vnode.bucket)))
         if (auto n = w_.index_of(id); now_.nodes[n].is_able && std::includes(held[n][i].begin(), held[n][i].end(),
                                                                              wanted[i].begin(), wanted[i].end()))
           ++seen[i].copies;

@@ -13,9 +13,20 @@ namespace {
 
 using zone_counts = std::map<std::string, size_t>;
 
-std::vector<node_id> first_of_row(std::vector<node_id> row, size_t n) {
+std::vector<node_id> row_in(const protocol::ring_table& table, const protocol::kept_rows& kept, vnode_id vnode,
+                            size_t n) {
+  auto row = kept.count(vnode) > 0 ? kept.at(vnode) : table[vnode.partition];
   row.resize(std::min(row.size(), n));
   return row;
+}
+
+/// Calls `visit` with each bucket and each of its vnodes.
+template <class Visit>
+void for_each_vnode(const protocol::ring& ring, Visit visit) {
+  for (const auto& b : ring.buckets)
+    for (uint32_t p = 0; p < b.partition_count(ring.partitions()); ++p)
+      if (!b.in_one_partition || p == b.partition_of({}, ring.partitions()))
+        visit(b, vnode_id{b.id, static_cast<partition_id>(p)});
 }
 
 zone_counts count_by_zone(const protocol::ring& ring, const std::vector<node_id>& nodes) {
@@ -25,17 +36,18 @@ zone_counts count_by_zone(const protocol::ring& ring, const std::vector<node_id>
   return counts;
 }
 
-std::string fault_of_row(const protocol::ring& ring, const std::vector<node_id>& row, const protocol::quorums& x) {
+std::string fault_of_row(const protocol::ring& ring, const std::vector<node_id>& row, const protocol::quorums& x,
+                         bool is_kept) {
   if (row.size() != x.n)
     return fmt::format("has {} owners and not {}", row.size(), x.n);
-  zone_counts staying;
+  zone_counts members;
   for (const auto& m : ring.members) {
-    staying[m.zone] += m.stays() ? 1 : 0;
-    if (m.is_vacated() && std::count(row.begin(), row.end(), m.id) > 0)
+    members[m.zone] += m.departs() ? 0 : 1;
+    if (m.is_vacated() && !is_kept && std::count(row.begin(), row.end(), m.id) > 0)
       return "is given to the vacated " + m.name;
   }
   auto owners = count_by_zone(ring, row);
-  for (const auto& [zone, nodes] : staying)
+  for (const auto& [zone, nodes] : members)
     if (auto promised = std::min<size_t>(nodes, x.zones.n_per_zone);
         x.zones.n_per_zone != 0 && owners[zone] != promised)
       return fmt::format("has {} owners in {} and not {}", owners[zone], zone, promised);
@@ -47,43 +59,72 @@ size_t owners_to_move(const protocol::bucket& b) {
   return b.has_primaries() ? b.n / 2 + 1 : quorums_overlap(b, b.present()) ? b.n - std::min(b.r, b.w) + 1 : 1;
 }
 
+/// The absent members of zones of several nodes that have lost most of them.
+std::set<node_id> in_site_outage(const protocol::ring& ring, const std::set<node_id>& absent) {
+  zone_counts lost, all;
+  for (const auto& m : ring.members) {
+    ++all[m.zone];
+    lost[m.zone] += absent.count(m.id);
+  }
+  std::set<node_id> nodes;
+  for (const auto& m : ring.members)
+    if (absent.count(m.id) > 0 && all.size() > 1 && all[m.zone] > 1 && 2 * lost[m.zone] > all[m.zone])
+      nodes.insert(m.id);
+  return nodes;
+}
+
+/// True if the row has enough owners up to move, and a member that is up could take the place of an absent one.
+bool can_regain_copy(const protocol::ring& ring, const protocol::bucket& b, const std::vector<node_id>& row,
+                     const std::set<node_id>& absent, const std::set<node_id>& excused) {
+  auto is_live = [&absent](node_id x) { return absent.count(x) == 0; };
+  auto is_excused = [&excused](node_id x) { return excused.count(x) > 0; };
+  if (static_cast<size_t>(std::count_if(row.begin(), row.end(), is_live)) < owners_to_move(b) ||
+      std::any_of(row.begin(), row.end(), is_excused))
+    return false;
+  return std::any_of(row.begin(), row.end(), [&](node_id owner) {
+    return !is_live(owner) && std::any_of(ring.members.begin(), ring.members.end(), [&](const auto& m) {
+      return is_live(m.id) && std::count(row.begin(), row.end(), m.id) == 0 &&
+             ring.group_of(m.id) == ring.group_of(owner) &&
+             (b.zones.n_per_zone == 0 || m.zone == ring.find(owner)->zone);
+    });
+  });
+}
+
 } // namespace
 
 std::string fault_of_table(const protocol::ring& ring) {
-  const auto& table = ring.joint() ? ring.next : ring.owners;
-  for (const auto& b : ring.buckets) {
+  const auto& kept = ring.joint() ? ring.kept_beside : ring.kept;
+  std::string first;
+  for_each_vnode(ring, [&](const protocol::bucket& b, vnode_id vnode) {
     auto numbers = ring.joint() ? b.beside() : b.present();
-    for (size_t p = 0; p < table.size(); ++p)
-      if (auto fault = fault_of_row(ring, first_of_row(table[p], numbers.n), numbers); !fault.empty())
-        return fmt::format("epoch {}: partition {} of {} {}", ring.epoch, p, b.name, fault);
-  }
-  return {};
+    auto row = row_in(ring.joint() ? ring.next : ring.owners, kept, vnode, numbers.n);
+    if (auto fault = fault_of_row(ring, row, numbers, kept.count(vnode) > 0); first.empty() && !fault.empty())
+      first = fmt::format("epoch {}: partition {} of {} {}", ring.epoch, vnode.partition, b.name, fault);
+  });
+  return first;
 }
 
 bool may_block_vacating(const protocol::ring& ring, const std::set<node_id>& absent) {
+  if (ring.members.size() < absent.size() + 3 || 2 * absent.size() >= ring.members.size())
+    return true;
+  auto excused = in_site_outage(ring, absent);
   auto is_live = [&absent](node_id x) { return absent.count(x) == 0; };
-  zone_counts live, all;
-  for (const auto& m : ring.members) {
-    ++all[m.zone];
-    live[m.zone] += is_live(m.id) ? 1 : 0;
-  }
-  auto is_blocked = ring.members.size() < absent.size() + 3;
-  for (const auto& [zone, nodes] : all)
-    is_blocked = is_blocked || 2 * live[zone] < nodes;
-  for (const auto& b : ring.buckets)
-    for (const auto* table : {&ring.owners, &ring.former})
-      for (const auto& whole : *table) {
-        auto row = first_of_row(whole, b.n);
-        auto up = static_cast<size_t>(std::count_if(row.begin(), row.end(), is_live));
-        for (const auto& [zone, copies] : count_by_zone(ring, row))
-          is_blocked = is_blocked || live[zone] < copies || up < owners_to_move(b);
-      }
-  return is_blocked;
+  auto owes_copy = false, cannot_settle = false;
+  for_each_vnode(ring, [&](const protocol::bucket& b, vnode_id vnode) {
+    owes_copy = owes_copy || can_regain_copy(ring, b, row_in(ring.owners, ring.kept, vnode, b.n), absent, excused);
+    if (!ring.former.empty()) { // An owner may have died before it has learned that the move is complete.
+      auto former = row_in(ring.former, ring.kept_beside, vnode, b.n);
+      cannot_settle = cannot_settle || static_cast<size_t>(std::count_if(former.begin(), former.end(), is_live)) <
+                                           std::max<size_t>(owners_to_move(b), b.n - 1);
+    }
+  });
+  return cannot_settle || (!owes_copy && !ring.job);
 }
 
 bool owns_anything(const protocol::ring& ring, node_id node) {
-  return std::any_of(ring.owners.begin(), ring.owners.end(),
-                     [node](const auto& row) { return std::count(row.begin(), row.end(), node) > 0; });
+  auto has_it = [node](const auto& row) { return std::count(row.begin(), row.end(), node) > 0; };
+  return std::any_of(ring.owners.begin(), ring.owners.end(), has_it) ||
+         std::any_of(ring.kept.begin(), ring.kept.end(), [&](const auto& own) { return has_it(own.second); });
 }
 
 } // namespace crema::simulation

@@ -106,7 +106,7 @@ std::vector<size_t> world::owners(bucket_id bucket, const std::string& key) cons
   std::vector<size_t> result;
   const auto& ring = newest_ring();
   if (const auto* b = ring.find_bucket(bucket); b != nullptr)
-    for (auto id : ring.owners_of(b->partition_of(key, ring.partitions()), b->n))
+    for (auto id : ring.owners_of(b->partition_of(key, ring.partitions()), *b))
       result.push_back(index_of(id));
   return result;
 }
@@ -153,12 +153,12 @@ std::vector<world::ownership> world::ownerships(bucket_id bucket, const std::str
     if (b == nullptr)
       continue;
     auto partition = b->partition_of(key, known.ring->partitions());
-    ownership x{result.empty() ? sim_time{} : known.since, indexes(known.ring->owners_of(partition, b->n)),
+    ownership x{result.empty() ? sim_time{} : known.since, indexes(known.ring->owners_of(partition, *b)),
                 indexes(known.ring->also_written(partition, *b)), b->present()};
     x.gets_local_w = known.ring->joint() && b->beside().zones.local_w && !b->zones.local_w;
     x.zones.resize(b->zones.n_per_zone != 0 ? nodes() : 0);
     for (const auto& m : known.ring->members) {
-      x.has_vacated = x.has_vacated || (m.is_vacated() && known.ring->owns(m.id, partition, b->n));
+      x.has_vacated = x.has_vacated || (m.is_vacated() && known.ring->owns(m.id, partition, *b));
       if (!x.zones.empty())
         x.zones[index_of(m.id)] = m.zone;
     }

@@ -11,6 +11,12 @@ const bucket* causal_bucket_of(const ring& now, vnode_id vnode) {
   return found != nullptr && found->has_sessions() && vnode.partition < now.partitions() ? found : nullptr;
 }
 
+/// A vacated member that still owns causal vnodes can serve them, so sessions must remember what it lacks.
+bool keeps_causal_rows(const ring& now) {
+  return std::any_of(now.buckets.begin(), now.buckets.end(),
+                     [&now](const bucket& b) { return b.has_sessions() && now.keeps_rows_of(b.id); });
+}
+
 } // namespace
 
 void absence_survey::on_shard(size_t shard, timestamp latest, bool has_doubts) {
@@ -68,7 +74,7 @@ absence_note absence_survey::survey(const ring& now, const sync_planner& planner
   for (const auto& m : now.members) {
     if (!here.contains(m.id))
       all.lacking.add(m.id);
-    if (m.is_vacated() && !now.joint() && now.former.empty())
+    if (m.is_vacated() && !now.joint() && now.former.empty() && !keeps_causal_rows(now))
       all.level = newest_;
   }
   if (all.epoch != news_.epoch || !(all.lacking == news_.lacking))

@@ -44,14 +44,14 @@ timestamp owner_reports::met(const own_copy& copy, node_id owner, bool without_d
 
 timestamp owner_reports::level(const own_copy& copy) const {
   timestamp oldest = UINT64_MAX;
-  for (auto owner : copy.placement.owners_of(copy.vnode.partition, copy.placement.find_bucket(copy.vnode.bucket)->n))
+  for (auto owner : copy.placement.owners_of(copy.vnode.partition, *copy.placement.find_bucket(copy.vnode.bucket)))
     if (owner != copy.self)
       oldest = std::min(oldest, met(copy, owner, false));
   return oldest;
 }
 
 bool owner_reports::has_writes(const own_copy& copy, const write_summary& summary) const {
-  auto owners = copy.placement.owners_of(copy.vnode.partition, copy.placement.find_bucket(copy.vnode.bucket)->n);
+  auto owners = copy.placement.owners_of(copy.vnode.partition, *copy.placement.find_bucket(copy.vnode.bucket));
   auto witnesses = summary.present.count_in(owners);
   if (witnesses_may_be_new(copy.placement, summary, witnesses, owners.size()))
     return false;

@@ -16,7 +16,7 @@ std::set<bucket_id> buckets_to_summarize(const ring& now, const node_set& presen
       has_absent = has_absent || witnesses < owners.size();
     };
     for (uint32_t p = 0; p < now.partitions() && has_enough; ++p) {
-      examine(now.owners_of(static_cast<partition_id>(p), b.n), b.w);
+      examine(now.owners_of(static_cast<partition_id>(p), b), b.w);
       examine(now.also_written(static_cast<partition_id>(p), b), b.beside().w);
     }
     if (has_enough && has_absent)
