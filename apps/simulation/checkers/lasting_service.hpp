@@ -20,7 +20,7 @@ struct node_facts {
   bool is_able = true; ///< It runs at full speed, and reaches the other able nodes.
   bool has_room = true;
   bool has_new_disk = false; ///< It has lost its disk, and no majority has had the time to admit the new one.
-  bool is_replaced = false;  ///< It is away, and the others have taken over all its partitions.
+  bool is_replaced = false;  ///< It has been away since the others took over its vote and its partitions.
 };
 
 /// The owners of a partition, and how many of them a read and a write need.

@@ -219,8 +219,9 @@ std::vector<node_facts> scene::facts() const {
     const auto* m = member_at(w, n);
     const auto& x = troubles[n];
     auto is_away = m == nullptr || x.is_away() || standing_of(m) == standing::removed;
-    all.push_back({standing_of(m), m != nullptr ? m->zone : "", !is_away, !x.is_full, x.has_new_disk,
-                   m != nullptr && is_away && m->is_vacated() && !has_partitions(w.newest_ring(), m->id)});
+    all.push_back(
+        {standing_of(m), m != nullptr ? m->zone : "", !is_away, !x.is_full, x.has_new_disk,
+         m != nullptr && is_away && m->is_vacated() && !m->votes() && !has_partitions(w.newest_ring(), m->id)});
   }
   return all;
 }

@@ -201,11 +201,11 @@ private:
       auto is_late = w_.now() >= until;
       auto is_calm = w_.now() >= std::max(broken_at, w_.rings().back().since) + lasts;
       auto broken = broken_now(due, wanted, is_calm || is_late);
-      if (broken.empty() && (is_calm || is_late))
+      if (broken.empty() && is_calm)
         break;
       broken_at = broken.empty() ? broken_at : w_.now();
       if (is_late)
-        report(broken);
+        report(broken.empty() ? "epochs or errors go on without a new fault" : broken);
     }
     note_repairs(due);
     return is_clean();
@@ -217,8 +217,9 @@ private:
     if (auto node = scene_.any_able())
       w_.order(*node, {topology_order::kind::show, {}, {}}, [told](const std::string& json) {
         auto shown = nlohmann::json::parse(json);
-        if (shown.contains("job"))
-          *told += "; job " + shown["job"].dump();
+        if (shown["job"].is_object())
+          *told += fmt::format("; the job {} waits for: {}", shown["job"]["changes"].dump(),
+                               shown["job"].value("waits_for", ""));
         for (const auto& m : shown.at("members"))
           if (m.contains("vacating"))
             *told += fmt::format("; {} {}", m.value("name", ""), m.value("vacating", ""));
