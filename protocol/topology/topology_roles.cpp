@@ -196,7 +196,7 @@ owners_by_vnode next_owners_out_of_sync(const ring& now) {
     auto x = now.roles.find(vnode);
     if (x == now.roles.end())
       return lagging[vnode].insert(next.begin(), next.end());
-    if (is_vacating && now.also_written(vnode.partition, *now.find_bucket(vnode.bucket)).empty())
+    if (now.also_written(vnode.partition, *now.find_bucket(vnode.bucket)).empty())
       return;
     const auto& in_sync = x->second.in_sync;
     auto stays = [&next](node_id node) { return std::find(next.begin(), next.end(), node) != next.end(); };

@@ -495,6 +495,14 @@ TEST(Vacating, WaitsOnlyForTheNewOwnersOfAStrongPartition) {
   EXPECT_FALSE(is_complete_with({a, absent, taker}));
 }
 
+TEST(Vacating, NoChangeWaitsForAStrongPartitionThatStays) {
+  auto now = cluster{4}.now;
+  now.buckets[0].mode = bucket_mode::strong;
+  now.owners = now.next = {{node_id{0}, node_id{1}, node_id{2}}};
+  now.roles[{now.buckets[0].id, 0}] = {2, 2, node_id{0}, {node_id{0}, node_id{1}}};
+  EXPECT_TRUE(roles_complete(now));
+}
+
 TEST(Vacating, LetsAMemberLeaveOnlyAfterItsReturn) {
   cluster c{5};
   c.vacate(4);
