@@ -165,17 +165,21 @@ private:
     }
   }
 
-  /// Counts the able owners of now that hold all of the wanted keys.
+  /// Counts the able owners of now that hold all of the wanted keys. The next owners of a strong partition count too,
+  /// because they can lead it before the move has ended.
   void count_copies(const std::vector<std::set<std::string>>& wanted, std::vector<partition_outcome>& seen) const {
     const auto& ring = w_.newest_ring();
     auto held = disks();
     for (size_t i = 0; i < seen.size(); ++i) {
-      auto vnode = probes_.vnodes()[i];
-      seen[i].copies = 0;
-      for (auto id : ring.owners_of(vnode.partition, *ring.find_bucket(vnode.bucket)))
-        if (auto n = w_.index_of(id); now_.nodes[n].is_able && std::includes(held[n][i].begin(), held[n][i].end(),
-                                                                             wanted[i].begin(), wanted[i].end()))
-          ++seen[i].copies;
+      auto p = probes_.vnodes()[i].partition;
+      const auto& b = *ring.find_bucket(probes_.vnodes()[i].bucket);
+      auto has_copy = [&](node_id id) {
+        const auto& keys = held[w_.index_of(id)][i];
+        return now_.nodes[w_.index_of(id)].is_able &&
+               std::includes(keys.begin(), keys.end(), wanted[i].begin(), wanted[i].end());
+      };
+      auto owners = b.has_primaries() ? ring.holders_of(p, b) : ring.owners_of(p, b);
+      seen[i].copies = static_cast<size_t>(std::count_if(owners.begin(), owners.end(), has_copy));
     }
   }
 
