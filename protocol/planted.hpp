@@ -216,6 +216,7 @@ namespace crema::protocol {
   BUG(removal_not_copied) \
   BUG(put_back_not_moved) \
   BUG(old_batch_applied) \
+  BUG(slow_counts_as_present) \
   BUG(renamed_tree_stays)
 // clang-format on
 

@@ -108,7 +108,8 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.random_seeds.short
       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/random_seeds $<TARGET_FILE:crema> 10 1 --minutes 3)
     add_test(NAME simulation.site_seeds COMMAND crema sim --sites --seeds 1..10 --nodes 6 --minutes 1 --quiet)
-    set_tests_properties(simulation.fixed_seeds.short simulation.random_seeds.short simulation.site_seeds
+    add_test(NAME simulation.overlap_seeds COMMAND crema sim --overlaps --seeds 1..35 --quiet)
+    set_tests_properties(simulation.fixed_seeds.short simulation.random_seeds.short simulation.site_seeds simulation.overlap_seeds
       PROPERTIES ${seeds_properties} LABELS seeds)
     if(NOT CREMA_SANITIZE)
       add_test(NAME simulation.more_fixed_seeds COMMAND crema sim --seeds 11..100 --jobs 2 --quiet)

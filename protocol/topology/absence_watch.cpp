@@ -52,7 +52,7 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
   std::map<node_id, fitness> heard{{self_, own}};
   std::set<node_id> present{self_};
   for (const auto& [node, x] : heartbeats_) {
-    if (now - x.at > silence_max_ || x.state == fitness::slow)
+    if (now - x.at > silence_max_ || (x.state == fitness::slow && !planted(bug::slow_counts_as_present)))
       continue;
     heard[node] = x.state;
     present.insert(node);
