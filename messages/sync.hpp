@@ -152,6 +152,7 @@ struct fill_page : vnode_request<fill_page> {
   std::string trimmed;  ///< begin, rest.
   timestamp latest = 0; ///< rest: what the source gives from now on is later, and so must be what the copy gives.
   bool done = false;    ///< The stage ends with this page.
+  std::string lost;     ///< begin, rest: the encoded key_ranges that a damaged source lacks. Empty: none.
 
   size_t bytes() const {
     size_t sum = 0;
@@ -164,7 +165,8 @@ struct fill_page : vnode_request<fill_page> {
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, fill_page& x) {
     return inspect_versioned(f, "crema::fill_page", x.version, x.epoch, x.bucket, x.partition, x.stage, x.source,
-                             x.keys, x.dots, x.clock, x.trimmed, x.latest, x.done);
+                             x.keys, x.dots, x.clock, x.trimmed, x.latest, x.done,
+                             since(first_with_damaged_vnodes, x.version, x.lost));
   }
 };
 

@@ -41,6 +41,8 @@ namespace crema::protocol {
   BUG(context_not_sent) \
   BUG(opens_early) \
   BUG(own_forgotten) \
+  BUG(lost_key_counts_as_deleted) \
+  BUG(changed_record_fetched) \
   BUG(backup_trusted) \
   BUG(hint_dropped) \
   BUG(absent_forgotten) \

@@ -61,7 +61,8 @@ std::map<bucket_id, std::vector<vnode_id>> places_to_count(const store& from) {
   std::map<bucket_id, std::vector<vnode_id>> result;
   for (const auto& [vnode, bytes] : from.load_records().records) {
     auto record = protocol::decode_vnode_record(bytes);
-    if (record && record->role == protocol::vnode_role::owner && record->state == protocol::vnode_state::complete)
+    if (record && record->role == protocol::vnode_role::owner && record->state == protocol::vnode_state::complete &&
+        record->losses.records.empty())
       result[vnode.bucket].push_back(record->place_of(vnode));
   }
   return result;

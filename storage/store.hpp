@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/listed_range.hpp"
+#include "base/result.hpp"
 #include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode.hpp"
@@ -26,6 +27,10 @@ struct [[nodiscard]] status {
   std::string error;
   bool ok() const { return error.empty(); }
 };
+
+inline result<void> to_result(const status& x) {
+  return x.ok() ? result<void>{} : fail(errc::storage_failure, x.error);
+}
 
 /// Collects effects; written atomically by store::write.
 class write_batch : public protocol::vnode_sink {

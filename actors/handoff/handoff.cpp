@@ -246,7 +246,7 @@ void on_state(handoff_self self, const sync_state& x) {
     }
     auto clock = protocol::dot_clock::decode(n.clock);
     if (!clock || n.role > static_cast<uint8_t>(protocol::vnode_role::none) ||
-        n.state > static_cast<uint8_t>(protocol::vnode_state::catching_up)) {
+        n.state > static_cast<uint8_t>(protocol::vnode_state::damaged)) {
       st.env->log->error("{} sent the state of a vnode that does not decode: bucket {} partition {}",
                          st.env->name_of(x.from), n.bucket, n.partition);
       continue;

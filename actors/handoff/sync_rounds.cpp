@@ -8,11 +8,12 @@ namespace crema {
 
 namespace {
 
-vnode_state_note to_wire(const protocol::vnode_note& note) {
+vnode_state_note to_wire(const protocol::vnode_note& note, uint16_t version) {
+  auto state = note.damaged() && version < first_with_damaged_vnodes ? protocol::vnode_state::filling : note.state;
   return {note.id.bucket,
           note.id.partition,
           static_cast<uint8_t>(note.role),
-          static_cast<uint8_t>(note.state),
+          static_cast<uint8_t>(state),
           note.clock.encode(),
           note.bootstrapped_with_you,
           note.copying};
@@ -87,7 +88,7 @@ void sync_rounds::tell(node_id node, const sync_context::peer& to, activity own,
     bytes = 0;
   };
   for (const auto& note : news.changed)
-    add(to_wire(note));
+    add(to_wire(note, to.version));
   for (auto id : news.gone)
     add({id.bucket, id.partition, static_cast<uint8_t>(protocol::vnode_role::none), 0, {}, false, false});
   if (news.directories) {

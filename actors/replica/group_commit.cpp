@@ -123,14 +123,14 @@ void group_commit::write_if_large(const answer_fn& answer) {
 
 result<void> group_commit::write_first(const answer_fn& answer) {
   write_now(answer);
-  return to_result({failed_early_});
+  return storage::to_result({failed_early_});
 }
 
 result<void> group_commit::write_through(const protocol::bucket& bucket, const answer_fn& answer) {
   CREMA_CHECK(write_first(answer));
   if (bucket.durability == durability::fsync)
     failed_early_ = store_->sync().error;
-  return to_result({failed_early_});
+  return storage::to_result({failed_early_});
 }
 
 const dot_clock* group_commit::unwritten(vnode_id place) const {

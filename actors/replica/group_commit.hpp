@@ -26,12 +26,6 @@ struct write_answer {
   bool fsync = false; ///< The bucket asks for it.
 };
 
-inline result<void> to_result(const storage::status& x) {
-  if (!x.ok())
-    return fail(errc::storage_failure, x.error);
-  return {};
-}
-
 class group_commit {
 public:
   /// A larger batch is written before the flush, while its values are still in the processor's cache.

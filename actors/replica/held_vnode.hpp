@@ -72,7 +72,19 @@ struct held_vnode {
   std::optional<storage::store::due_entry> prunes_from; // Set during a pass of due_pruner.
   bool may_have_garbage = true;                         // Among the rows of large convergent keys.
   std::string swept_until;                              // The last of those that was erased.
+  key_ranges lost;                                      // The points of the keys that damage has taken.
+  protocol::vnode_state sound_state =
+      protocol::vnode_state::unsure; // While it is damaged: the state that it returns to.
 
+  bool has_lost(std::string_view key) const {
+    return !lost.empty() && lost.contains(protocol::point_of(protocol::key_tag, key));
+  }
+  /// The state of an owner, apart from its damage.
+  protocol::vnode_state state_if_sound() const { return state == protocol::vnode_state::damaged ? sound_state : state; }
+  void set_owner_state(protocol::vnode_state x) {
+    sound_state = x;
+    state = lost.empty() ? x : protocol::vnode_state::damaged;
+  }
   bool whole() const { return protocol::is_whole(state); }
   bool recovers() const { return after_crash && state == protocol::vnode_state::catching_up; }
   void count_held(std::string_view key, size_t object_bytes) {

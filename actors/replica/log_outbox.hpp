@@ -1,6 +1,7 @@
 // What the partitions of a shard have to say to other replicas, encoded as it is said.
 #pragma once
 
+#include "protocol/message_version.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
 
 #include <string>
@@ -15,6 +16,13 @@ inline bool is_routine(const protocol::strong::log_message& m) {
          m.what == kind::copy_answer;
 }
 
+/// A peer that speaks an older version cannot decode the message.
+inline uint16_t first_version_of(const protocol::strong::log_message& m) {
+  return m.what >= protocol::strong::log_message::kind::fetch ? first_with_damaged_vnodes
+         : is_between_primaries(m)                            ? first_with_transactions
+                                                              : first_with_modes;
+}
+
 struct outgoing_log_message {
   node_id to;
   partition_id partition;
@@ -22,6 +30,7 @@ struct outgoing_log_message {
   bool is_background;          ///< A page for an owner that no commit waits for.
   std::string batch;           ///< Encoded as a batch of one, so that a large message need not be copied into another.
   bool is_transaction = false; ///< It may overtake others, and go through another node.
+  uint16_t first_version = first_with_modes;
 };
 using log_outbox = std::vector<outgoing_log_message>;
 

@@ -3,6 +3,7 @@
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/sync/damaged_copy.hpp"
 
 #include <fmt/format.h>
 
@@ -45,6 +46,30 @@ bool waits_for_tombstones(vnode_table& vnodes, partition_id partition, protocol:
   return protocol::delays_copies(bytes * vnodes.shards(), disk);
 }
 
+/// Fills in what the source is as a whole.
+void describe(const held_vnode& at, const dot_clock& clock, fill_page& page) {
+  page.clock = clock.encode();
+  page.trimmed = at.trimmed.encode();
+  if (protocol::byte_writer out{page.lost}; !at.lost.empty())
+    at.lost.encode(out);
+}
+
+/// Reads that description into `copy`, unless such a copy must not be joined with `own`.
+result<void> take_description(const fill_page& page, const held_vnode& own, held_vnode& copy) {
+  auto clock = dot_clock::decode(page.clock);
+  auto trimmed = dot_clock::decode(page.trimmed);
+  protocol::byte_reader in{page.lost};
+  copy.lost = page.lost.empty() ? key_ranges{} : key_ranges::decode(in);
+  if (!clock || !trimmed || !in.finished())
+    return fail(errc::invalid_context, "the clock does not decode");
+  if (const auto* obstacle =
+          protocol::obstacle_to_refill({own.node.clock(), own.trimmed, own.lost}, {*clock, *trimmed, copy.lost}))
+    return fail(errc::incomplete, obstacle);
+  copy.node.take_clock(*clock);
+  copy.trimmed = std::move(*trimmed);
+  return {};
+}
+
 } // namespace
 
 /// A large key is copied whole. Later, only the slots that the page's dots have touched follow.
@@ -65,8 +90,8 @@ result<void> refill::replace_heads(held_vnode& at, fill_page& page, const answer
 result<fill_page> refill::make_fill_page(const fill_request& request, const answer_fn& answer) {
   auto id = request.vnode();
   CREMA_TRY(auto* at, vnodes_.find(id));
-  auto may_be_last_copy = at->former && vnodes_.ring().last_vacating != 0; // See sync_planner::plan_owner().
-  if ((at->role != vnode_role::owner && !may_be_last_copy) || !at->whole())
+  auto is_source = at->lost.empty() ? at->whole() : request.version >= first_with_damaged_vnodes;
+  if ((at->role != vnode_role::owner && !at->former) || !is_source) // A former owner may have the last copy.
     return fail(errc::incomplete, fmt::format("{} is being filled", env_->name));
   // A process that dies leaves what it has given parts of: to go on is right as long as the log tells what has changed.
   auto source = vnodes_.self() + at->remade;
@@ -89,8 +114,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
   auto clock = dot_clock::decode(request.clock);
   switch (request.stage) {
   case fill_stage::begin:
-    page.clock = at->node.clock().encode();
-    page.trimmed = at->trimmed.encode();
+    describe(*at, at->node.clock(), page);
     return page;
   case fill_stage::data:
     scanned =
@@ -147,8 +171,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
       return fail(errc::storage_failure, failed);
     if (page.done && *clock != at->node.clock())
       return fail(errc::behind, "the log has holes");
-    page.clock = clock->encode();
-    page.trimmed = at->trimmed.encode();
+    describe(*at, *clock, page);
     page.latest = clock_.latest();
     if (page.done)
       at->copied_until = vnodes_.reports() + 1; // Unless it is asked for again.
@@ -175,7 +198,7 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
   if (!at->whole() && !ring.owns(env_->self, at->id.partition, *ring.find_bucket(at->id.bucket)) &&
       waits_for_tombstones(vnodes_, at->id.partition, env_->shared->disks.own_state()))
     return std::nullopt;
-  if (!at->whole())
+  if (!at->whole() && at->lost.empty())
     at->state = vnode_state::filling;
   set_copying(*at, copy_progress{task.from, {}}, answer);
   return commit_.healthy() ? at->progress : std::nullopt;
@@ -227,14 +250,11 @@ result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& ans
       return fail(errc::storage_failure, "a page with an impossible dot");
     commit_.batch().log(copy.node.id(), {d.replica, d.counter}, d.key);
   }
-  if (page.stage == fill_stage::rest && page.done) {
-    auto clock = dot_clock::decode(page.clock);
-    auto trimmed = dot_clock::decode(page.trimmed);
-    if (!clock || !trimmed)
-      return fail(errc::invalid_context, "the clock does not decode");
+  auto is_last = page.stage == fill_stage::rest && page.done;
+  if (is_last || page.stage == fill_stage::begin)
+    CREMA_CHECK(take_description(page, *at, copy));
+  if (is_last) {
     clock_.pass(page.latest);
-    copy.node.take_clock(*clock);
-    copy.trimmed = std::move(*trimmed);
     CREMA_CHECK(take_place(*at, std::move(copy), answer));
   } else {
     at->progress->advance(page);
@@ -249,7 +269,9 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   at.progress.reset(); // What is joined into it is not a part of a copy: it is not to be gone on with.
   vnodes_.save_record(at);
   commit_.write_now(answer);
-  auto by_log = copy.node.clock().covers(at.trimmed);
+  if (!at.lost.empty())
+    CREMA_CHECK(forget_lost_writes(at, copy, answer));
+  auto by_log = copy.lost.empty() && copy.node.clock().covers(at.trimmed);
   if (!planted(bug::own_forgotten))
     CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, answer));
   commit_.write_now(answer);
@@ -259,15 +281,34 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   commit_.batch().save_clock(copy.node.id(), copy.node.clock());
   commit_.batch().drop_vnode(at.node.id());
   pages_.forget_ahead(at.id);
-  copy.state = at.state == vnode_state::complete ? vnode_state::complete : vnode_state::catching_up;
+  auto was_complete = at.state_if_sound() == vnode_state::complete;
+  auto recovers = !at.lost.empty() && at.after_crash && at.sound_state == vnode_state::catching_up;
+  copy.lost = copy.lost.common_with(at.lost);
+  copy.set_owner_state(was_complete ? vnode_state::complete : vnode_state::catching_up);
   copy.epoch = at.epoch;
-  copy.after_crash = at.after_crash && at.state == vnode_state::complete;
+  copy.after_crash = at.after_crash && (was_complete || recovers);
+  if (recovers)
+    std::tie(copy.self_contained, copy.had_doubts) = std::tie(at.self_contained, at.had_doubts);
   copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
   at = std::move(copy);
   vnodes_.save_record(at);
   ++filled_;
   return {};
+}
+
+/// Each side's lost keys come from the other side alone, so neither may keep a dot of them that the other lacks. A
+/// vnode that gives up a write is like one that has lost its disk: it has to meet the other owners before it is read.
+result<void> refill::forget_lost_writes(held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+  CREMA_TRY(auto has_forgotten, vnodes_.forget_lost_writes(at, copy.node.clock()));
+  if (has_forgotten) {
+    at.set_owner_state(vnode_state::catching_up);
+    at.after_crash = false;
+    vnodes_.save_record(at);
+  }
+  if (!copy.lost.empty())
+    CREMA_CHECK(vnodes_.forget_lost_writes(copy, at.node.clock()));
+  return commit_.write_first(answer);
 }
 
 /// Like any catch-up, but all in one go: nothing may come in between.
@@ -325,11 +366,11 @@ result<void> refill::join_keys(vnode_id place, const std::function<bool(const st
       return {};
     after = keys.back();
     for (const auto& key : keys) {
-      if (wanted && !wanted(key))
+      if ((wanted && !wanted(key)) || (at.has_lost(key) && !planted(bug::lost_key_counts_as_deleted)))
         continue;
       CREMA_TRY(auto mine, convergent_.stored_object(copy, key));
       CREMA_TRY(auto theirs, convergent_.stored_object(at, key));
-      auto result = copy.node.joined(mine, theirs, at.node.clock());
+      auto result = copy.has_lost(key) ? std::optional{theirs} : copy.node.joined(mine, theirs, at.node.clock());
       if (!result)
         return fail(errc::storage_failure, "an object does not decode");
       if (*result != mine)

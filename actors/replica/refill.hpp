@@ -29,6 +29,7 @@ public:
 private:
   result<void> replace_heads(held_vnode& at, fill_page& page, const answer_fn& answer);
   result<void> take_place(held_vnode& at, held_vnode copy, const answer_fn& answer);
+  result<void> forget_lost_writes(held_vnode& at, held_vnode& copy, const answer_fn& answer);
   result<void> catch_up_copy(held_vnode& at, held_vnode& copy, const answer_fn& answer);
   result<void> join_into_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer);
   result<void> join_keys(vnode_id place, const std::function<bool(const std::string&)>& wanted, const held_vnode& at,

@@ -41,8 +41,7 @@ bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, 
   for (auto& x : messages) {
     auto relay = x.is_transaction ? relays_.find(x.to) : relays_.end();
     auto found = peers_.find(relay != relays_.end() ? relay->second : x.to);
-    if (found == peers_.end() ||
-        found->second.version < (x.is_transaction ? first_with_transactions : first_with_modes))
+    if (found == peers_.end() || found->second.version < x.first_version)
       continue;
     routine = routine && x.routine;
     auto& p = found->second;

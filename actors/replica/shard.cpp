@@ -272,7 +272,7 @@ void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_
 void shard::bootstrap(const std::vector<vnode_id>& vnodes, const answer_fn& answer) {
   for (auto id : vnodes) {
     auto* at = vnodes_.get(id);
-    if (at == nullptr || at->role != vnode_role::owner || at->whole())
+    if (at == nullptr || at->role != vnode_role::owner || at->whole() || !at->lost.empty())
       continue;
     if (at->state == vnode_state::filling)
       refill_.set_copying(*at, std::nullopt, answer); // The source of its copy is gone.

@@ -53,7 +53,8 @@ bool shard_context::has_partition(partition_id partition) const { return parts_.
 storage::store& shard_context::store() const { return parts_.commit.store(); }
 void shard_context::send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const {
   parts_.outgoing.push_back({to, vnode.partition, is_routine(m), !is_routine(m) && m.page != 0,
-                             protocol::strong::encode_as_batch(vnode, m), is_between_primaries(m)});
+                             protocol::strong::encode_as_batch(vnode, m), is_between_primaries(m),
+                             first_version_of(m)});
 }
 void shard_context::fail(const std::string& error) const { parts_.commit.fail(error); }
 

@@ -37,9 +37,10 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
     auto found = known.find(id);
     return found == known.end() || planted(bug::counter_reset) ? dot_clock{} : *found->second;
   };
-  for (const auto& [id, record] : records) {
+  for (auto& [id, record] : records) {
     if (id.partition >= ring_->partitions() || id.partition % count_ != index_)
       continue;
+    accept_losses(record, id);
     if (ring_->find_bucket(id.bucket) == nullptr) {
       if (record.role != vnode_role::none)
         drop_for_good(id, record.counter);
@@ -56,6 +57,7 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
     }
     auto& at = hold(id, record, clock_of(record.place_of(id)));
     if (record.role == vnode_role::temporary) {
+      take_losses(at, record.losses);
       count_held(at);
       continue;
     }
@@ -71,6 +73,7 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
     }
     if (record.copying != at.copying || at.state != record.state)
       save_record(at);
+    take_losses(at, record.losses);
   }
   for (const auto& [place, clock] : clocks) { // Of a vnode whose record was lost, or never written.
     auto id = vnode_at(place);
@@ -172,11 +175,11 @@ protocol::vnode_record vnode_table::new_record(vnode_id id) const {
 }
 
 void vnode_table::become_owner(held_vnode& at) {
-  auto state = protocol::state_of_owner(*ring_, env_->self, at.id, at.role, at.state, at.epoch);
+  auto state = protocol::state_of_owner(*ring_, env_->self, at.id, at.role, at.state_if_sound(), at.epoch);
   if (!state)
     return;
   at.role = vnode_role::owner;
-  at.state = *state;
+  at.set_owner_state(*state);
   at.former = at.after_crash = false;
   at.keys.reset();
   at.changed = true;
@@ -197,6 +200,8 @@ void vnode_table::become_former(held_vnode& at) {
   at.bytes = 0;
   at.keys = std::make_unique<protocol::distinct_counter>();
   at.changed = true;
+  if (!at.lost.empty())
+    keep_sound_hints(at);
   save_record(at);
 }
 

@@ -59,10 +59,20 @@ held_vnode& vnode_table::stand_in(vnode_id id) {
 }
 
 void vnode_table::save_record(const held_vnode& at) {
-  commit_.batch().save_record(
-      at.id, protocol::encode({at.role, at.state, self_, at.node.counter(), at.node.id() != at.id, at.copying,
-                               at.trimmed, at.role == vnode_role::temporary ? at.since_ms : 0, at.former, at.epoch,
-                               at.progress ? encode(*at.progress) : std::string{}, at.remade, at.after_crash}));
+  commit_.batch().save_record(at.id, protocol::encode({at.role,
+                                                       at.state_if_sound(),
+                                                       self_,
+                                                       at.node.counter(),
+                                                       at.node.id() != at.id,
+                                                       at.copying,
+                                                       at.trimmed,
+                                                       at.role == vnode_role::temporary ? at.since_ms : 0,
+                                                       at.former,
+                                                       at.epoch,
+                                                       at.progress ? encode(*at.progress) : std::string{},
+                                                       at.remade,
+                                                       at.after_crash,
+                                                       {at.lost}}));
 }
 
 void vnode_table::note_dots(held_vnode& at, uint64_t count) {

@@ -62,6 +62,9 @@ public:
   void complete(held_vnode& at, uint64_t epoch);
   /// Clears `after_crash` of the vnodes that have met all other owners. @returns true if a vnode keeps it.
   bool resolve_doubts();
+  /// Takes the writes of lost keys out of the clock and the log, and those that the log does not explain.
+  /// @param kept these stay in any case. @returns true if there were any.
+  result<bool> forget_lost_writes(held_vnode& at, const protocol::dot_clock& kept);
   /// Deletes a temporary vnode. @param early its owners do not have all of it yet.
   void drop(held_vnode& at, bool early);
   /// The vnodes that were dropped since the last call.
@@ -82,6 +85,12 @@ private:
   void become_owner(held_vnode& at);
   void become_former(held_vnode& at);
   void count_held(held_vnode& at);
+  // vnode_damage.cpp
+  result<protocol::dot_clock> unexplained_dots(const held_vnode& at, const protocol::dot_clock& kept) const;
+  void accept_losses(protocol::vnode_record& record, vnode_id id) const;
+  void take_losses(held_vnode& at, const protocol::vnode_losses& losses);
+  void lose_large_keys(held_vnode& at);
+  void keep_sound_hints(held_vnode& at);
 
   env_ptr env_;
   group_commit& commit_;

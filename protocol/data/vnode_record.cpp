@@ -5,15 +5,33 @@
 namespace crema::protocol {
 
 namespace {
-constexpr uint8_t record_version = 5, version_with_epoch = 4, version_without_since = 2;
+constexpr uint8_t version_with_losses = 6, record_version = 5, version_with_epoch = 4, version_without_since = 2;
 constexpr uint8_t in_second_place = 1, copying = 2, former = 4, after_crash = 8;
+constexpr uint8_t lost_log = 1, lost_due_entries = 2;
+
+void write_losses(byte_writer& out, const vnode_losses& x) {
+  out.u8((x.log_resumes ? lost_log : 0) | (x.due_entries ? lost_due_entries : 0));
+  out.u64(x.log_resumes.value_or(dot{}).replica);
+  out.varint(x.log_resumes.value_or(dot{}).counter);
+  x.records.encode(out);
+}
+
+vnode_losses read_losses(byte_reader& in) {
+  auto flags = in.u8();
+  dot resumes{in.u64(), in.varint()};
+  if (flags > (lost_log | lost_due_entries))
+    in.fail();
+  return {key_ranges::decode(in), (flags & lost_log) != 0 ? std::optional{resumes} : std::nullopt,
+          (flags & lost_due_entries) != 0};
+}
+
 } // namespace
 
 std::string encode(const vnode_record& x) {
   std::string bytes;
   byte_writer out{bytes};
-  auto whole = !x.copied.empty() || x.remade != 0;
-  out.u8(whole ? record_version : version_with_epoch);
+  auto whole = !x.copied.empty() || x.remade != 0 || !x.losses.empty();
+  out.u8(!x.losses.empty() ? version_with_losses : whole ? record_version : version_with_epoch);
   out.u8(static_cast<uint8_t>(x.role));
   out.u8(static_cast<uint8_t>(x.state));
   out.u8((x.in_second_place ? in_second_place : 0) | (x.copying ? copying : 0) | (x.former ? former : 0) |
@@ -27,6 +45,8 @@ std::string encode(const vnode_record& x) {
     out.bytes(x.copied);
     out.varint(x.remade);
   }
+  if (!x.losses.empty())
+    write_losses(out, x.losses);
   return bytes;
 }
 
@@ -42,11 +62,13 @@ std::optional<vnode_record> decode_vnode_record(std::string_view bytes) {
   auto trimmed = dot_clock::decode(in);
   x.since_ms = version == version_without_since ? 0 : in.varint();
   x.epoch = version >= version_with_epoch ? in.varint() : 0;
-  if (version == record_version) {
+  if (version >= record_version) {
     x.copied = in.bytes();
     x.remade = in.varint();
   }
-  if (!in.finished() || !trimmed || version > record_version || version < version_without_since ||
+  if (version == version_with_losses)
+    x.losses = read_losses(in);
+  if (!in.finished() || !trimmed || version > version_with_losses || version < version_without_since ||
       role > static_cast<uint8_t>(vnode_role::none) || state > static_cast<uint8_t>(vnode_state::catching_up) ||
       flags > (in_second_place | copying | former | after_crash))
     return std::nullopt;

@@ -176,6 +176,7 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   std::vector<node_id> sources, incomplete, copies;
   std::set<node_id> unsure;
   bool bootstrapped = false; // With one that told so.
+  bool has_damaged = false;  // An owner that still has most of the keys, so nobody may begin with none.
   for (auto owner : holders_of(v.note.id)) {
     const auto* note = owner == self_ ? &v.note : note_of_linked(owner, v.note.id);
     if (note == nullptr || note->role != vnode_role::owner)
@@ -190,6 +191,7 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
       copies.push_back(owner);
     if (note->state == vnode_state::unsure)
       unsure.insert(owner);
+    has_damaged |= note->damaged();
     bootstrapped |= note->complete() && note->bootstrapped_with_you;
   }
   auto owners = owners_of(v.note.id);
@@ -202,7 +204,7 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
     return false;
   else if (!sources.empty())
     plan_refill(v, sources, false, out);
-  else if (v.note.state == vnode_state::unsure && unsure.count(self_) > 0 &&
+  else if (v.note.state == vnode_state::unsure && unsure.count(self_) > 0 && !has_damaged &&
            unsure.size() >= needed_for_bootstrap(v.note.id) && !may_be_missed(incomplete, away, w_of(v.note.id)) &&
            !may_be_missed(incomplete, away, most_acknowledged(v.note.id))) {
     out.bootstraps.push_back({v.note.id});
@@ -211,9 +213,27 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   } else if (all_closed(v)) {
     if (!copies.empty())
       plan_refill(v, copies, false, out);
-    else if (unsure.size() < owners.size()) // The last source was lost during a refill, so no other will come.
+    else if (unsure.size() < owners.size() && !has_damaged) // The last source was lost during a refill.
       out.bootstraps.push_back({v.note.id});
   }
+  return false;
+}
+
+/// A former owner may have the lost keys too, or an owner that is damaged elsewhere. Only the refill can tell, so it is
+/// tried ever more rarely while it fails.
+bool sync_planner::plan_damaged(own_vnode& v, std::chrono::nanoseconds now, sync_plan& out) const {
+  constexpr std::chrono::milliseconds pause_step{250};
+  constexpr size_t pause_steps_max = 40;
+  if (std::exchange(v.failures_waited, v.failures) != v.failures)
+    v.next_try = now + pause_step * std::min(v.failures, pause_steps_max);
+  std::vector<node_id> sources, others;
+  for (const auto& [node, p] : peers_)
+    if (const auto* note = note_of_linked(node, v.note.id); note != nullptr && (note->gives() || note->damaged()))
+      (note->whole() ? sources : others).push_back(node);
+  if (v.failures >= sources.size())
+    sources.insert(sources.end(), others.begin(), others.end());
+  if (now >= v.next_try)
+    plan_refill(v, std::move(sources), false, out);
   return false;
 }
 

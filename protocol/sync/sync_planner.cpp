@@ -337,6 +337,7 @@ sync_plan sync_planner::plan(std::chrono::nanoseconds now, const hold_back* hold
       continue; // The shard knows another ring.
     bool done = v.note.role == vnode_role::temporary ? plan_temporary(v, out)
                 : is_whole(v.note.state)             ? plan_owner(v, hold, out)
+                : v.note.damaged()                   ? plan_damaged(v, now, out)
                                                      : plan_incomplete(v, out);
     plan_meeting(v);
     done = done && (!v.meets || v.meets->met);

@@ -36,6 +36,7 @@ struct vnode_note {
   /// An owner whose clock says what it has.
   bool whole() const { return role == vnode_role::owner && is_whole(state); }
   bool complete() const { return role == vnode_role::owner && state == vnode_state::complete; }
+  bool damaged() const { return role == vnode_role::owner && state == vnode_state::damaged; }
   /// Can others catch up from it?
   bool gives() const { return role == vnode_role::temporary || is_whole(state); }
 };
@@ -309,7 +310,9 @@ private:
     };
     std::optional<checkpoint> waiting;
     size_t failures = 0;
-    size_t failures_past = 0; // Those that say nothing against the nearest sources any more.
+    size_t failures_past = 0;   // Those that say nothing against the nearest sources any more.
+    size_t failures_waited = 0; // A damaged vnode has paused after these.
+    std::chrono::nanoseconds next_try{};
     /// The distance of the last source, until the vnode is level. Farther sources are next, or else a busy neighbour
     /// could keep their writes out for ever.
     std::optional<uint32_t> synced_rank;
@@ -379,6 +382,7 @@ private:
   bool all_closed(const own_vnode& v) const;
   bool waits_for_resume(vnode_id vnode) const;
   bool plan_incomplete(own_vnode& v, sync_plan& out);
+  bool plan_damaged(own_vnode& v, std::chrono::nanoseconds now, sync_plan& out) const;
   vnode_note note_for(node_id peer, const peer_state& p, const own_vnode& v) const;
   bool plan_temporary(const own_vnode& v, sync_plan& out) const;
   void plan_settling(own_vnode& v, const std::optional<times>& all, sync_plan& out) const;

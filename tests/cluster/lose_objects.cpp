@@ -15,7 +15,7 @@ namespace {
 
 using namespace crema;
 
-int fail(const std::string& why) {
+int complain(const std::string& why) {
   std::cerr << "lose_objects: " << why << "\n";
   return EXIT_FAILURE;
 }
@@ -23,7 +23,7 @@ int fail(const std::string& why) {
 int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t every, const char* number) {
   auto opened = storage::open_rocksdb(path, {}, false);
   if (!opened.opened)
-    return fail(opened.what.error);
+    return complain(opened.what.error);
   auto& store = *opened.opened;
   auto batch = store.make_batch();
   size_t seen = 0, lost = 0;
@@ -38,7 +38,7 @@ int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t 
         return true;
       });
       if (!scanned.ok())
-        return fail(scanned.error);
+        return complain(scanned.error);
     }
   }
   if (number != nullptr)
@@ -47,7 +47,7 @@ int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t 
   if (done.ok())
     done = store.sync();
   if (!done.ok())
-    return fail(done.error);
+    return complain(done.error);
   std::cout << lost << "\n";
   return EXIT_SUCCESS;
 }
@@ -56,9 +56,9 @@ int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t 
 
 int main(int argc, char** argv) {
   if (argc != 5 && argc != 6)
-    return fail("DATABASE BUCKET PARTITIONS EVERY [NAME]");
+    return complain("DATABASE BUCKET PARTITIONS EVERY [NAME]");
   auto number = [&](int i) { return static_cast<uint32_t>(std::strtoul(argv[i], nullptr, 10)); };
   if (number(4) == 0)
-    return fail("EVERY counts from 1");
+    return complain("EVERY counts from 1");
   return lose(argv[1], static_cast<bucket_id>(number(2)), number(3), number(4), argv[5]);
 }

@@ -21,6 +21,9 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   if (op.gives() && !context_.keeps_time())
     return context_.refuse(source, op, errc::incomplete,
                            fmt::format("{} has just started and has not heard from its peers yet", name), answer);
+  if (!at.lost.empty())
+    return context_.refuse(source, op, errc::incomplete,
+                           fmt::format("{} has lost keys of this partition to damage", name), answer);
   // Until it is open it takes deltas, but cannot tell what is newest. After a crash, each read is checked.
   if (at.state != protocol::vnode_state::complete && !at.recovers() && op.what != replica_op::kind::apply)
     return context_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);

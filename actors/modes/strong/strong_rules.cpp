@@ -85,6 +85,10 @@ void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const
     x.store.keep_writer(record.self);
     x.partition->doubt();
   }
+  if (record.losses.due_entries)
+    x.store.restore_due_entries();
+  if (!record.losses.empty())
+    x.partition->take_losses(record.losses);
 }
 
 /// The use tables are not worth the reserve of a full disk.

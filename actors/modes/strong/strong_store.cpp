@@ -4,6 +4,7 @@
 #include "protocol/data/vnode_record.hpp"
 #include "storage/cached_store.hpp"
 #include "storage/keys.hpp"
+#include "storage/losses.hpp"
 
 namespace crema {
 
@@ -232,7 +233,16 @@ void strong_store::save(const std::string& state) {
   record.state = protocol::vnode_state::complete;
   record.self = writer_;
   record.copied = state;
+  record.losses.records = lost_;
   batch().save_record(id_, protocol::encode(record));
+}
+
+void strong_store::restore_due_entries() {
+  check(storage::restore_due_entries(context_.store(), id_, [](std::string_view record) {
+    auto object = protocol::decode_lww(record);
+    auto due_at = object ? protocol::strong::deadlines_of(*object).due_at : 0;
+    return due_at != 0 ? std::set<timestamp>{due_at} : std::set<timestamp>{};
+  }));
 }
 
 std::string strong_store::name_of_uses(size_t piece) const {

@@ -54,6 +54,9 @@ public:
   void clear() override;
   void save(const std::string& state) override;
   void trust() override { writer_ = context_.self(); }
+  void set_lost(const key_ranges& points) override { lost_ = points; }
+  /// Writes the due entries of all keys again, after damage.
+  void restore_due_entries();
   /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
   /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
@@ -85,6 +88,7 @@ private:
   shard_context context_;
   vnode_id id_;
   replica_id writer_;
+  key_ranges lost_;
   std::map<std::string, std::shared_future<void>> loading_; // For read_if_loaded().
   size_t use_pieces_ = 0;                                   // The number of stored pieces of the use table.
   read_rule next_read_;

@@ -39,11 +39,15 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
     copy_source_->on_ring(*place.sharding, now);
   else
     copy_source_ = std::make_unique<copy_source>(parts_, *place.sharding, now);
-  auto searches = leads && roles().unsure() && (place.alone || own.whole());
+  auto searches = leads && roles().unsure() && (place.alone || own.has_whole_log());
   told_extent_ = told_extent_ || searches;
   auto doubted = own.doubted() && !planted(bug::crashed_copy_leads);
-  if (place.alone && !searches && !own.whole() && !doubted)
+  if (place.alone && !searches && !own.has_whole_log() && !doubted)
     own.take_as_whole();
+  if (!leads || !own.has_whole_log() || own.whole())
+    fetch_.reset();
+  else if (!fetch_)
+    fetch_.emplace(own, now);
   if (!searches)
     search_.reset();
   else if (!search_ || !search_->is_for(roles(), place.holders))
@@ -172,6 +176,13 @@ void partition::on_message(node_id from, const log_message& m, lease_instant now
       if (m.what == kind::place)
         checks_->advance(now, send);
     }
+  } else if (m.what == kind::fetch) {
+    if (auto answer = parts_.is_damaged ? std::nullopt
+                                        : give_lost_records(copy(), parts_.store, m, parts_.settings.limits.page_bytes))
+      send(from, *answer);
+  } else if (m.what == kind::fetched) {
+    if (fetch_ && fetch_->on_answer(from, m, now, send))
+      wants_disk_ = true;
   } else if (m.what == kind::told) {
     if (search_)
       search_->on_told(from, m);
@@ -225,6 +236,8 @@ bool partition::reads_for(const log_message& m) {
 void partition::on_link(node_id node, bool linked, lease_instant now) {
   if (primary_)
     primary_->on_link(node, linked, now);
+  if (fetch_)
+    fetch_->on_link(node);
 }
 
 void partition::on_time(lease_instant now, const send_fn& send) {
@@ -234,6 +247,8 @@ void partition::on_time(lease_instant now, const send_fn& send) {
   parts_.copy.removals().on_time(now);
   if (search_)
     search_->on_time(now, send);
+  if (fetch_)
+    fetch_->on_time(parts_.place.holders, parts_.self, now, send);
   if (!primary_)
     return parts_.drop_replies();
   primary_->leader().on_time(now, send);
@@ -304,8 +319,8 @@ void partition::compare(const std::string& after, lease_instant now, const send_
   done(found);
 }
 
-/// For a primary that cannot lead: its copy is doubted, or it was named while it gave up a damaged copy. Another
-/// in-sync owner takes over. If none is left, all owners are asked for the longest log.
+/// For a primary that cannot lead, because its copy is doubted or damaged. Another in-sync owner takes over. If none is
+/// left, all owners are asked for the longest log. A primary that has fetched its lost records begins a new term.
 std::optional<partition_roles> partition::pass_on(lease_instant now) const {
   if (roles().unsure())
     return std::nullopt;
@@ -316,6 +331,18 @@ std::optional<partition_roles> partition::pass_on(lease_instant now) const {
     next.in_sync = {self};
     next.deposed.insert(self);
     return next;
+  }
+  if (fetch_ && !copy().doubted()) {
+    auto next = roles();
+    next.term = 0;
+    if (copy().whole())
+      return next;
+    if (auto longer = fetch_->successor(now); longer && is_successor(*longer)) {
+      next.in_sync = {next.primary = *longer};
+      next.deposed.insert(self);
+      next.deposed.erase(*longer);
+      return next;
+    }
   }
   std::set<node_id> able;
   for (auto node : roles().in_sync)

@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/checks/primary_checks.hpp"
 #include "protocol/modes/strong/expiry/due_pruning.hpp"
 #include "protocol/modes/strong/log/log_search.hpp"
+#include "protocol/modes/strong/log/record_fetch.hpp"
 #include "protocol/modes/strong/primary/committed_reads.hpp"
 #include "protocol/modes/strong/primary/primary.hpp"
 
@@ -22,10 +23,11 @@ public:
   partition(const partition&) = delete;
   partition& operator=(const partition&) = delete;
 
-  /// These two are used before the first on_ring().
+  /// These three are used before the first on_ring().
   partition_settings& settings() { return parts_.settings; }
   /// The replica may have forgotten entries that it acknowledged (log_copy::doubted).
   void doubt() { parts_.copy.doubt(); }
+  void take_losses(const vnode_losses& losses) { parts_.copy.take_losses(losses); }
 
   void on_ring(const partition_place& place, lease_instant now);
   /// True if the primary outlives a ring with these roles. @pre leading()
@@ -107,9 +109,10 @@ private:
 
   replica_parts parts_;
   std::unique_ptr<primary> primary_;
-  std::optional<log_search> search_; // Instead of a primary, if the roles are unsure.
-  bool told_extent_ = false;         // This process has taken part in the search for the longest log under these roles.
-  bool loaded_;                      // The replica was here before this process.
+  std::optional<log_search> search_;  // Instead of a primary, if the roles are unsure.
+  std::optional<record_fetch> fetch_; // Instead of a primary, if this copy had lost records at the last ring.
+  bool told_extent_ = false; // This process has taken part in the search for the longest log under these roles.
+  bool loaded_;              // The replica was here before this process.
   std::optional<uint64_t> term_of_start_;
   lease_instant others_read_{}; // Time until which backups may use read permits from before the restart.
   bool wants_disk_ = false, syncs_ = false, has_due_entries_ = false;

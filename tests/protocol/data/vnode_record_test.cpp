@@ -55,6 +55,16 @@ TEST(VnodeRecord, HasTheDocumentedBytes) {
   EXPECT_EQ(decode_vnode_record(bytes), x);
 }
 
+TEST(VnodeRecord, HasANewVersionOnlyWhileSomethingIsLost) {
+  for (const auto& losses : {vnode_losses{{"ka", "kb"}}, vnode_losses{{}, dot{}}, vnode_losses{{}, dot{7, 9}, true}}) {
+    auto x = example();
+    x.losses = losses;
+    EXPECT_EQ(encode(x).front(), 6);
+    EXPECT_EQ(decode_vnode_record(encode(x)), x);
+  }
+  EXPECT_EQ(encode(example()).front(), 5);
+}
+
 TEST(VnodeRecord, IsRefusedWhenItIsCutLongerOrUnknown) {
   auto good = encode(example());
   for (size_t size = 0; size < good.size(); ++size)

@@ -3,6 +3,7 @@
 #include "base/pause_point.hpp"
 #include "base/tunable.hpp"
 #include "protocol/modes/strong/log/flush_entries.hpp"
+#include "protocol/modes/strong/log/lost_records.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,15 +20,17 @@ catch_up_reader::catch_up_reader(const log_copy& copy, log_store& store, const l
     filled_to_ = place.range->after;
   else
     rolled_back_ = place.keys;
+  if (!filled_to_)
+    lost_ = place.lost;
 }
 
 /// The old part of the log goes first, while nearly all of its keys can be left out.
 bool catch_up_reader::log_is_next() const {
-  return !filled_to_ || (alternates_ && !starts_over_ && sent_ < std::max(log_due_, began_));
+  return !has_ranges_left() || (alternates_ && !starts_over_ && sent_ < std::max(log_due_, began_));
 }
 
 bool catch_up_reader::needs_little() const {
-  return !filled_to_ && std::max(sifted_, sent_) == copy_.last() && withheld_bytes_ <= limits_.page_bytes;
+  return !has_ranges_left() && std::max(sifted_, sent_) == copy_.last() && withheld_bytes_ <= limits_.page_bytes;
 }
 
 catch_up_reader::page catch_up_reader::begin_page() {
@@ -56,6 +59,12 @@ void catch_up_reader::add_state(page& x, const std::string& key) {
 catch_up_reader::page catch_up_reader::read_range(size_t bytes_max) {
   auto gaps_left = page_gaps_max() / 8 + 1; // A shard sends many pages in one step if they are small.
   auto x = begin_page();
+  log_due_ = copy_.last();
+  if (!lost_.empty()) {
+    x.bytes += read_lost_records(store_, lost_, bytes_max, x.message);
+    lost_.remove(x.message.lost);
+    return x;
+  }
   auto after = filled_to_.value_or("");
   auto& range = x.message.range.emplace(key_range{after, after, true});
   store_.scan_all(after, [&](std::string_view key, std::string_view object) {
@@ -72,7 +81,6 @@ catch_up_reader::page catch_up_reader::read_range(size_t bytes_max) {
     return true;
   });
   filled_to_ = range.last ? std::nullopt : std::optional{range.to};
-  log_due_ = copy_.last();
   return x;
 }
 
@@ -101,7 +109,7 @@ catch_up_reader::page catch_up_reader::read_log(size_t bytes_max) {
     sent_ = at;
     return x.bytes <= bytes_max && read_bytes <= std::max(bytes_max, limits_.page_bytes_max);
   });
-  x.is_last = !filled_to_ && sent_ == copy_.last();
+  x.is_last = !has_ranges_left() && sent_ == copy_.last();
   return x;
 }
 

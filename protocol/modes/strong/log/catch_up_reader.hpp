@@ -1,6 +1,6 @@
 // Reads the pages that bring one owner up to date, without waiting for it to confirm the earlier ones.
 //
-//   range page     the next keys of a full copy
+//   range page     the next keys of a full copy, or the next of the records that the owner has lost
 //   log page       the next entries of the log, with the present state of the keys that they changed
 //   removals page  only the removed keys, for an owner whose disk is full
 //
@@ -34,7 +34,7 @@ public:
 
   /// The end of the owner's log after all pages so far.
   position sent() const { return sent_; }
-  bool has_ranges_left() const { return filled_to_.has_value(); }
+  bool has_ranges_left() const { return filled_to_ || !lost_.empty(); }
   /// True if the rest of the log was written during the catch-up.
   bool has_only_new_entries_left() const { return began_ <= sent_; }
   bool log_is_next() const;
@@ -63,6 +63,7 @@ private:
   bool starts_over_;                     // The next page makes the owner drop its copy.
   std::vector<std::string> rolled_back_; // The keys of entries that only the owner has. The first page carries them.
   std::optional<std::string> filled_to_; // The last key that a full copy has sent.
+  key_ranges lost_;                      // The owner's lost records that are still to be sent.
   position began_, sent_;
   position log_due_; // The end of the log at the last range page. The next one waits until that has been sent.
   std::set<std::string> fresh_keys_; // These were sent as of `fresh_upto_` or later, so older entries omit them.

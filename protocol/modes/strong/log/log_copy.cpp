@@ -4,6 +4,7 @@
 #include "protocol/data/object.hpp"
 #include "protocol/modes/strong/checks/recount.hpp"
 #include "protocol/modes/strong/log/flush_entries.hpp"
+#include "protocol/modes/strong/log/lost_records.hpp"
 #include "protocol/modes/strong/page_round.hpp"
 #include "protocol/planted.hpp"
 
@@ -45,6 +46,35 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
   has_page_filter_ = !store_.read(full_page_name(page_filter_name)).empty();
   if (last() != position{} || !whole())
     transactions_.load(store_);
+}
+
+/// The records may be ahead of a log whose end is lost. A gap before its end only shortens it.
+void log_copy::take_losses(const vnode_losses& losses) {
+  lost_ = losses.records;
+  store_.set_lost(lost_);
+  received_.reset();
+  auto resumes = losses.log_resumes.value_or(dot{});
+  if ((losses.log_resumes && !valid(resumes)) || (stage_ == stage::filling && !lost_.empty()))
+    stage_ = stage::empty;
+  else
+    trim({resumes.replica, resumes.counter});
+  save();
+}
+
+void log_copy::forget_lost(const key_ranges& points) {
+  if (lost_.empty() || points.empty())
+    return;
+  lost_.remove(key_ranges{points}); // The argument may be `lost_` itself.
+  store_.set_lost(lost_);
+}
+
+void log_copy::restore(const key_ranges& points, const std::vector<key_state>& states) {
+  for (const auto& x : states)
+    if (points.contains(point_of_record(x.key)))
+      put(x);
+  forget_lost(points);
+  has_unwritten_page_ = true;
+  save();
 }
 
 /// Empty if the log has no entries.
@@ -163,6 +193,7 @@ void log_copy::put(const key_state& x) {
 
 void log_copy::purge(position at) {
   store_.purge();
+  forget_lost(lost_);
   transactions_.clear();
   has_page_filter_ = false;
   last_purge_ = at;
@@ -263,8 +294,9 @@ log_message log_copy::place_in(const log_message& lead) {
   page_ = 0;
   may_cut_ = true;
   primary_runs_ = lead.runs;
-  if (is_short_)
+  if (is_short_ || (!lost_.empty() && !lead.takes_numbered_pages)) // An older primary has only the full copy.
     return place;
+  place.lost = lost_;
   if (stage_ == stage::empty && last() == position{}) // A full copy replaces nothing here.
     place.range.emplace();
   auto theirs_from = lead.at.value_or(position{});
@@ -309,7 +341,7 @@ uint64_t log_copy::entries_upto(position at) const {
 }
 
 bool log_copy::take_entries(const log_message& m) {
-  if (stage_ != stage::whole)
+  if (!whole())
     return false;
   auto at = m.after;
   for (const auto& x : m.entries) {
@@ -392,6 +424,7 @@ bool log_copy::take_states(const log_message& m) {
   received_ = received;
   if (starts_over) {
     store_.clear();
+    forget_lost(lost_);
     transactions_.clear();
     has_flush_mark_ = has_page_filter_ = false;
     counts_.reset();
@@ -408,6 +441,7 @@ bool log_copy::take_states(const log_message& m) {
       purge(x.at);
   for (const auto& x : m.states)
     put(x);
+  forget_lost(m.lost);
   until_ = first ? m.until : std::max(until_, m.until); // A page of removals can arrive again after a later one.
   if (m.range) {
     filled_to_ = m.range->to;

@@ -7,6 +7,7 @@
 // forgets them.
 #pragma once
 
+#include "protocol/data/vnode_losses.hpp"
 #include "protocol/modes/strong/expiry/due_queue.hpp"
 #include "protocol/modes/strong/log/recent_removals.hpp"
 #include "protocol/modes/strong/partition_counts.hpp"
@@ -28,7 +29,19 @@ public:
   log_copy(log_store& store, std::string_view saved, bool has_all, const std::vector<dot_range>& logged);
 
   /// True if the copy holds exactly the result of its log. Only a whole copy can be in sync.
-  bool whole() const { return stage_ == stage::whole; }
+  bool whole() const { return has_whole_log() && lost_.empty(); }
+  /// The same, apart from the lost records.
+  bool has_whole_log() const { return stage_ == stage::whole; }
+  /// The points of the records that damage has taken (lost_records.hpp).
+  const key_ranges& lost() const { return lost_; }
+  /// To be called at the start.
+  void take_losses(const vnode_losses& losses);
+  /// Stores those of `states` that lie in `points`, which are then no longer lost.
+  void restore(const key_ranges& points, const std::vector<key_state>& states);
+  /// True if each record that is not lost is the result of an entry of this log or of `other`.
+  bool is_explained_by(const log_runs& other) const {
+    return has_whole_log() || (stage_ == stage::behind && other.contains(until_));
+  }
   /// True if the machine has crashed while acknowledged entries may not have been on its disk. Such a copy must not
   /// lead.
   bool doubted() const { return doubted_; }
@@ -128,6 +141,7 @@ private:
   bool ends_short(const log_message& states, bool starts_over, const partition_counts& received) const;
   void remove_log(position after, position upto);
   void set_size(position at, uint64_t size);
+  void forget_lost(const key_ranges& points);
   void save();
 
   log_store& store_;
@@ -145,6 +159,7 @@ private:
   bool doubted_ = false;
   position until_;
   std::string filled_to_;
+  key_ranges lost_;
   log_runs primary_runs_; // As the primary last described its log.
   uint64_t round_ = 0;    // The round of the last `place` message.
   bool may_cut_ = false;  // No page or entry has arrived in that round yet.

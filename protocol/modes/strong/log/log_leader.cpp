@@ -115,6 +115,7 @@ void log_leader::lead(node_id to, follower& x, lease_instant now, const send_fn&
   m.round = x.round;
   m.at = copy_.trimmed();
   m.runs = copy_.runs();
+  m.takes_numbered_pages = true;
   send(to, m);
 }
 

@@ -2,7 +2,7 @@
 //
 //   message   u8 kind | be16 bucket | be16 partition | varint round | u8 what follows | position at | runs
 //             | strings keys | position after | position until | entries | records | states | range | u64 digest
-//             | varint page
+//             | varint page | key_ranges lost
 //   record    strings keys | varint count | per reply: u64 client | varint number | bytes reply
 #include "protocol/modes/strong/log/log_message.hpp"
 
@@ -13,7 +13,8 @@ namespace crema::protocol::strong {
 
 namespace {
 
-constexpr uint8_t has_at = 1, has_range = 2, has_runs = 4, has_digest = 8, has_page = 16, numbers_flag = 32;
+constexpr uint8_t has_at = 1, has_range = 2, has_runs = 4, has_digest = 8, has_page = 16, numbers_flag = 32,
+                  has_lost = 64;
 
 void write(byte_writer& out, position x) {
   out.varint(x.term);
@@ -98,7 +99,8 @@ void write(byte_writer& out, vnode_id vnode, const log_message& x) {
   out.varint(x.round);
   auto with_runs = !(x.runs == log_runs{});
   out.u8((x.at ? has_at : 0) | (x.range ? has_range : 0) | (with_runs ? has_runs : 0) |
-         (x.digest != 0 ? has_digest : 0) | (x.page != 0 ? has_page : 0) | (x.takes_numbered_pages ? numbers_flag : 0));
+         (x.digest != 0 ? has_digest : 0) | (x.page != 0 ? has_page : 0) | (x.takes_numbered_pages ? numbers_flag : 0) |
+         (x.lost.empty() ? 0 : has_lost));
   if (x.at)
     write(out, *x.at);
   if (with_runs)
@@ -118,11 +120,13 @@ void write(byte_writer& out, vnode_id vnode, const log_message& x) {
     out.u64(x.digest);
   if (x.page != 0)
     out.varint(x.page);
+  if (!x.lost.empty())
+    x.lost.encode(out);
 }
 
 void read(byte_reader& in, log_message& x) {
   auto what = in.u8();
-  if (what > static_cast<uint8_t>(log_message::kind::copy_answer))
+  if (what > static_cast<uint8_t>(log_message::kind::fetched))
     return in.fail();
   x.what = static_cast<log_message::kind>(what);
   x.vnode.bucket = in.be16();
@@ -155,6 +159,7 @@ void read(byte_reader& in, log_message& x) {
   x.digest = (parts & has_digest) != 0 ? in.u64() : 0;
   x.page = (parts & has_page) != 0 ? in.varint() : 0;
   x.takes_numbered_pages = (parts & numbers_flag) != 0;
+  x.lost = (parts & has_lost) != 0 ? key_ranges::decode(in) : key_ranges{};
 }
 
 } // namespace

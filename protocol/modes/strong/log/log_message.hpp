@@ -9,6 +9,9 @@
 //   unsure primary  ask ──▶
 //   other owner            told ──▶
 //
+//   damaged primary  fetch ──▶
+//   other owner               fetched ──▶
+//
 // A primary asks each backup where its log departs from its own. It sends the keys that differ, and from then on each
 // new entry.
 //
@@ -27,6 +30,7 @@
 //          compare   keys              One empty key: a damaged primary endorses this backup. No answer follows.
 #pragma once
 
+#include "base/key_ranges.hpp"
 #include "base/types.hpp"
 #include "protocol/modes/strong/log/log_runs.hpp"
 
@@ -110,6 +114,8 @@ struct log_message {
     /// Between the primaries of a sharding job: see sharding/copy_batch.hpp. Since first_with_sharding_jobs.
     copy_batch = 13,
     copy_answer = 14,
+    fetch = 15,   ///< Asks for the records in `lost`, for a log with these `runs`. Since first_with_damaged_vnodes.
+    fetched = 16, ///< The `states` are all records in `lost`, as of the entry `at`. A whole log ends at `until`.
   };
   struct logged {
     position at;
@@ -131,15 +137,20 @@ struct log_message {
   std::optional<key_range> range;
   uint64_t digest = 0;
   /// place: the backup checks the order of numbered pages, and takes log pages during a full copy. Older releases
-  /// neither set nor read this flag.
+  /// neither set nor read this flag. lead: the primary sends lost records (since first_with_damaged_vnodes).
   bool takes_numbered_pages = false;
   /// states: the number of the page in its round, from 1. taken: the last page that was applied. 0: pages have no
   /// numbers.
   uint64_t page = 0;
+  /// place: the records that the backup has lost. states: the ranges of them that this page fills. See
+  /// lost_records.hpp.
+  key_ranges lost{};
 };
 
 /// True for a message between the primaries of two partitions. Any node passes it on.
-inline bool is_between_primaries(const log_message& m) { return m.what >= log_message::kind::transaction; }
+inline bool is_between_primaries(const log_message& m) {
+  return m.what >= log_message::kind::transaction && m.what <= log_message::kind::copy_answer;
+}
 
 /// Encodes a batch that holds only this message, addressed to `vnode`.
 std::string encode_as_batch(vnode_id vnode, const log_message& m);

@@ -82,6 +82,8 @@ public:
   virtual void save(const std::string& state) = 0;
   /// From the next save() on, a start is not to doubt this copy for a crash of the machine that lies in the past.
   virtual void trust() {}
+  /// From the next save() on, these are the lost records that a start finds.
+  virtual void set_lost(const key_ranges& /*points*/) {}
 };
 
 } // namespace crema::protocol::strong

@@ -1,0 +1,198 @@
+// Whole nodes that have lost ranges of keys to damage.
+#include "protocol/modes/strong/request.hpp"
+#include "storage/keys.hpp"
+#include "storage/losses.hpp"
+#include "tests/actors/test_cluster.hpp"
+
+namespace crema::test::lost_keys_test {
+namespace {
+
+using namespace std::chrono_literals;
+constexpr bucket_id registers = 0, carts = 1, shop = 2;
+constexpr int keys = 30;
+
+std::string key(int i) { return "{t}" + std::to_string(100 + i); }
+
+class LostKeys : public testing::TestWithParam<bucket_id> {
+protected:
+  static std::vector<config::bucket_config> all_modes() {
+    auto all = buckets();
+    all.push_back(bucket("shop", shop, conflict_rule::lww, durability::fsync, 3, 2, 2));
+    all.back().mode = protocol::bucket_mode::strong;
+    all.back().in_one_partition = true;
+    return all;
+  }
+
+  LostKeys() {
+    c.run_for(3s);
+    for (int i = 0; i < keys; ++i)
+      EXPECT_TRUE(write(0, key(i)));
+    c.run_for(2s);
+  }
+
+  static client_request command(const std::vector<std::string_view>& words) {
+    client_request r;
+    r.what = client_request::kind::run;
+    r.bucket = shop;
+    r.key = words[1];
+    r.value = protocol::strong::encode_command(words);
+    return r;
+  }
+  /// Each key has its name as its value.
+  bool write(size_t node, const std::string& name) {
+    return c.ask(node, GetParam() == shop ? command({"set", name, name}) : put(name, name, GetParam()), 20s).status ==
+           errc::ok;
+  }
+  std::string read(size_t node, const std::string& name) {
+    auto told = c.ask(node, GetParam() == shop ? command({"get", name}) : get(name, GetParam()), 20s);
+    if (told.status != errc::ok)
+      return "error";
+    if (GetParam() == shop)
+      return protocol::strong::decode_reply(told.values.at(0).value).value().text;
+    return told.values.size() == 1 ? told.values[0].value : std::to_string(told.values.size()) + " values";
+  }
+
+  vnode_id place(size_t node) const {
+    vnode_id id{GetParam(), c.cluster.buckets[GetParam()].partition_of(key(0), c.cluster.partitions)};
+    for (const auto& [vnode, bytes] : storage::open_memory(c.nodes[node].disk)->load_records().records)
+      if (vnode == id)
+        return protocol::decode_vnode_record(bytes).value().place_of(id);
+    return id;
+  }
+  void lose(size_t node, int first, int end) {
+    c.kill(node);
+    auto store = storage::open_memory(c.nodes[node].disk);
+    auto batch = store->make_batch();
+    for (auto i = first; i < end; ++i)
+      batch->erase(place(node), key(i));
+    ASSERT_TRUE(store->write(*batch).ok());
+    key_ranges lost{storage::data_key(place(node), key(first)), storage::data_key(place(node), key(end))};
+    ASSERT_EQ(storage::note_losses(*store, {lost, {}, {}}).value_or(0), 1U);
+  }
+  void start(std::initializer_list<size_t> nodes) {
+    for (auto node : nodes) {
+      c.start(node);
+      c.link_with_all(node);
+    }
+    c.run_for(15s);
+  }
+
+  void expect_whole(std::initializer_list<size_t> nodes, int count = keys) {
+    for (auto node : nodes) {
+      auto store = storage::open_memory(c.nodes[node].disk);
+      EXPECT_EQ(storage::damaged_vnodes(*store).value().size(), 0U) << c.log.str();
+      for (int i = 0; i < count; ++i) {
+        ASSERT_EQ(read(node, key(i)), key(i)) << c.log.str();
+        ASSERT_TRUE(store->get(place(node), key(i)).object) << key(i) << " at " << node;
+      }
+      EXPECT_TRUE(write(node, "{t}later" + std::to_string(node)));
+    }
+  }
+
+  test_cluster c{3, all_modes()};
+};
+
+} // namespace
+
+TEST_P(LostKeys, ComeBackFromASoundReplicaWhileWritesGoOn) {
+  lose(1, 5, 20);
+  c.run_for(3s);
+  EXPECT_TRUE(write(0, key(keys)));
+  start({1});
+  expect_whole({0, 1, 2}, keys + 1);
+}
+
+TEST_P(LostKeys, ThreeDamagedReplicasRepairEachOther) {
+  lose(0, 0, 20);
+  lose(1, 10, 30);
+  lose(2, 20, 30);
+  start({0, 1, 2});
+  expect_whole({0, 1, 2});
+}
+
+TEST_P(LostKeys, TwoDamagedReplicasServeAgainWhileTheThirdIsDead) {
+  c.kill(2);
+  c.run_for(3s);
+  EXPECT_TRUE(write(0, key(keys)));
+  lose(0, 0, 10);
+  lose(1, 10, 20);
+  start({0, 1});
+  expect_whole({0, 1}, keys + 1);
+}
+
+TEST_P(LostKeys, AKeyThatNoRunningReplicaHasIsNeverCalledAbsent) {
+  c.kill(2);
+  lose(0, 0, 10);
+  lose(1, 9, 20);
+  start({0, 1});
+  EXPECT_EQ(read(0, key(9)), "error");
+  start({2});
+  expect_whole({0, 1, 2});
+}
+
+TEST_P(LostKeys, AnOperatorCanGiveUpWhatAllReplicasHaveLost) {
+  for (size_t node = 0; node < 3; ++node)
+    lose(node, 9, 10);
+  start({0, 1, 2});
+  EXPECT_EQ(read(0, key(0)), "error");
+  for (size_t node = 0; node < 3; ++node)
+    c.kill(node);
+  c.cluster.storage.on_damage = config::on_damage::salvage;
+  start({0, 1, 2});
+  expect_whole({0, 1, 2}, 9);
+}
+
+INSTANTIATE_TEST_SUITE_P(AllModes, LostKeys, testing::Values(registers, carts, shop));
+
+class LostStrongKeys : public LostKeys {};
+
+TEST_P(LostStrongKeys, TheReplicaWithAnUncommittedWriteOfALostKeyLeadsAgain) {
+  auto primary = [this](size_t by) {
+    auto record = load_ring_record(*storage::open_memory(c.nodes[by].disk)).record;
+    return size_t{to_index(protocol::decode_ring(record.value().value).value().roles.begin()->second.primary)};
+  };
+  auto first = primary(0), damaged = (first + 1) % 3, outdated = (first + 2) % 3;
+  c.kill(outdated);
+  c.run_for(3s);
+  EXPECT_TRUE(write(first, key(keys)));
+  lose(damaged, keys, keys + 1);
+  EXPECT_FALSE(write(first, key(keys)));
+  c.kill(first);
+  start({damaged, outdated});
+  ASSERT_EQ(primary(damaged), damaged);
+  start({first});
+  expect_whole({0, 1, 2}, keys + 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Strong, LostStrongKeys, testing::Values(shop));
+
+class LostLeaderlessKeys : public LostKeys {};
+
+TEST_P(LostLeaderlessKeys, AWriteThatOnlyTheDamagedReplicaHasIsNotStranded) {
+  c.kill(1);
+  c.kill(2);
+  c.run_for(3s);
+  auto alone = put(key(keys), key(keys), GetParam());
+  alone.write = {protocol::quorum_level::kind::one};
+  ASSERT_EQ(c.ask(0, alone).status, errc::ok);
+  lose(0, 0, 10);
+  start({0, 1, 2});
+  expect_whole({0, 1, 2}, keys + 1);
+}
+
+TEST_P(LostLeaderlessKeys, ALostWriteIsFetchedFromItsOtherHolder) {
+  c.kill(2);
+  c.run_for(3s);
+  EXPECT_TRUE(write(0, key(keys)));
+  c.run_for(1s);
+  c.kill(1);
+  lose(0, keys, keys + 1);
+  start({0, 2});
+  EXPECT_EQ(read(2, key(keys)), "error") << "only the dead node has the acknowledged write";
+  start({1});
+  expect_whole({0, 1, 2}, keys + 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(BothRules, LostLeaderlessKeys, testing::Values(registers, carts));
+
+} // namespace crema::test::lost_keys_test
