@@ -36,7 +36,7 @@ uint64_t blob_bytes_of(database& db, uint64_t count) {
   return count >= blobs ? bytes : bytes / blobs * count;
 }
 
-status check_blob_files(database& db) {
+rocksdb::Status check_blob_files(database& db) {
   auto files = data_files_of(db);
   for (const auto& x : files.blob_files) {
     auto path = db.path + "/" + std::filesystem::path{x.blob_file_name}.filename().string();
@@ -44,9 +44,13 @@ status check_blob_files(database& db) {
     if (std::filesystem::file_size(path, missing) == x.blob_file_size)
       continue;
     auto now = data_files_of(db); // A compaction may have deleted the file meanwhile.
-    if (std::any_of(now.blob_files.begin(), now.blob_files.end(),
-                    [&x](const auto& y) { return y.blob_file_number == x.blob_file_number; }))
-      return {path.append(missing ? ": is missing" : ": has the wrong size")};
+    if (std::none_of(now.blob_files.begin(), now.blob_files.end(),
+                     [&x](const auto& y) { return y.blob_file_number == x.blob_file_number; }))
+      continue;
+    if (!missing || missing == std::errc::no_such_file_or_directory)
+      return rocksdb::Status::Corruption(path, missing ? "is missing" : "has the wrong size");
+    return is_media_error(": " + missing.message()) ? rocksdb::Status::Corruption(path, missing.message())
+                                                    : rocksdb::Status::IOError(path, missing.message());
   }
   return {};
 }

@@ -20,7 +20,7 @@ uint64_t blob_bytes(database& db);
 uint64_t blob_bytes_of(database& db, uint64_t count);
 
 /// Fails with the name of the first blob file that is missing or has the wrong size.
-status check_blob_files(database& db);
+rocksdb::Status check_blob_files(database& db);
 
 struct blob_usage {
   uint64_t live = 0, garbage = 0;

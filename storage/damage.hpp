@@ -3,8 +3,10 @@
 #pragma once
 
 #include <algorithm>
+#include <cerrno>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 namespace crema::storage {
 
@@ -24,6 +26,15 @@ inline std::string damage_error(std::string_view path, std::string_view what) {
 
 /// True if this error of opening or using a store means damage. Callers may have put text around the error.
 inline bool is_damage(std::string_view error) { return error.find(damage_words) != std::string_view::npos; }
+
+/// True if the error has the system's words for a bad sector or a damaged file system. A volume that times out gives
+/// the same ones, so they are a verdict only if they come again.
+inline bool is_media_error(std::string_view error) {
+  auto codes = {EIO, EBADMSG, EUCLEAN}; // ext4 and XFS report their own checksums with the last two.
+  return std::any_of(codes.begin(), codes.end(), [error](int code) {
+    return error.find(": " + std::generic_category().message(code)) != std::string_view::npos;
+  });
+}
 
 /// For a node that repairs itself, where the advice would mislead.
 inline std::string without_advice(const std::string& error) {

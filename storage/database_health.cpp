@@ -1,20 +1,6 @@
 #include "storage/database_health.hpp"
 
-#include "storage/damage.hpp"
-
-#include <cerrno>
-#include <system_error>
-
 namespace crema::storage {
-
-bool is_media_error(std::string_view error) {
-  for (auto code : {EIO, EBADMSG, EUCLEAN}) { // ext4 and XFS report their own checksums with the last two.
-    auto words = std::generic_category().message(code);
-    if (error.size() >= words.size() && error.substr(error.size() - words.size()) == words)
-      return true;
-  }
-  return false;
-}
 
 status database_health::failure() const {
   if (!has_failed())

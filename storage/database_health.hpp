@@ -2,6 +2,7 @@
 // kernel held, and a later one would succeed without it. After damage nothing is read either. Thread-safe.
 #pragma once
 
+#include "storage/damage.hpp"
 #include "storage/store.hpp"
 
 #include <rocksdb/listener.h>
@@ -12,9 +13,6 @@
 #include <string_view>
 
 namespace crema::storage {
-
-/// True if this error of a read ends with the system's words for a bad sector or a damaged file system.
-bool is_media_error(std::string_view error);
 
 class database_health final : public rocksdb::EventListener {
 public:

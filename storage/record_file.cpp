@@ -20,17 +20,6 @@ struct fragment {
   bool is_first, is_last;
 };
 
-uint32_t masked_crc32c(std::string_view bytes) {
-  static const auto factory = rocksdb::GetFileChecksumGenCrc32cFactory();
-  auto generator = factory->CreateFileChecksumGenerator({});
-  generator->Update(bytes.data(), bytes.size());
-  generator->Finalize();
-  auto digest = generator->GetChecksum();
-  std::reverse(digest.begin(), digest.end());
-  auto crc = static_cast<uint32_t>(little_endian(digest));
-  return (crc >> 15 | crc << 17) + 0xa282ead8;
-}
-
 std::optional<fragment> take_fragment(protocol::byte_reader& block) {
   constexpr char whole = 1, first = 2, last = 4;
   auto checksum = little_endian(block.raw(4));
@@ -41,6 +30,17 @@ std::optional<fragment> take_fragment(protocol::byte_reader& block) {
 }
 
 } // namespace
+
+uint32_t masked_crc32c(std::string_view bytes) {
+  static const auto factory = rocksdb::GetFileChecksumGenCrc32cFactory();
+  auto generator = factory->CreateFileChecksumGenerator({});
+  generator->Update(bytes.data(), bytes.size());
+  generator->Finalize();
+  auto digest = generator->GetChecksum();
+  std::reverse(digest.begin(), digest.end());
+  auto crc = static_cast<uint32_t>(little_endian(digest));
+  return (crc >> 15 | crc << 17) + 0xa282ead8;
+}
 
 uint64_t little_endian(std::string_view bytes) {
   uint64_t number = 0;

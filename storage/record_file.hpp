@@ -21,4 +21,7 @@ struct records_read {
 /// Visits the records before the first flaw, until `visit` returns false.
 records_read read_records(const std::string& path, const std::function<bool(std::string_view)>& visit);
 
+/// The checksum of a fragment, over its type and its payload.
+uint32_t masked_crc32c(std::string_view bytes);
+
 } // namespace crema::storage

@@ -41,29 +41,58 @@ bool is_used_by_another(const std::string& path, const rocksdb::Status& s) {
                            words.find("lock hold by current process") != std::string::npos);
 }
 
+status cannot_open(const std::string& path, const std::string& why) {
+  return {path + ": the database cannot be opened: " + why};
+}
+
+/// RocksDB calls every failed stat of a table file corruption, and then reports the error of another name.
+status explain_stat(const std::string& path, const std::string& file, const std::string& text) {
+  std::error_code code;
+  auto is_there = fs::file_size(file, code) != static_cast<uintmax_t>(-1);
+  if (code == std::errc::no_such_file_or_directory)
+    return damaged(path, text);
+  auto why = file + ": " + (is_there ? "its size could not be read for a moment" : code.message());
+  return is_media_error(why) ? damaged(path, why) : cannot_open(path, why);
+}
+
 status explain(const std::string& path, const rocksdb::Status& s) {
+  constexpr std::string_view failed_stat = "Can't access ";
   auto text = to_text(s);
+  if (auto at = text.find(failed_stat); at != std::string::npos) {
+    at += failed_stat.size();
+    return explain_stat(path, path + text.substr(at, text.find(':', at) - at), text);
+  }
+  if (s.IsCorruption() && text.find("VersionEdit: ") != std::string::npos) // The record's checksum was right.
+    return cannot_open(path, "its MANIFEST is intact, but was written by a newer RocksDB than " +
+                                 rocksdb::GetRocksVersionAsString() +
+                                 ". The data was left as it is. Start it on the system that wrote it, or move the data "
+                                 "with a backup or by replacing the node (" +
+                                 text + ")");
   if (is_used_by_another(path, s))
     return {path + ": the database is used by another process: " + text};
   if (s.IsInvalidArgument() || s.IsNotSupported())
     return not_ours(path, text);
   if (s.IsCorruption() || s.IsNotFound() || s.IsPathNotFound())
     return damaged(path, text);
-  return {path + ": the database cannot be opened: " + text};
+  return cannot_open(path, text);
 }
 
 rocksdb::Status open_with(database& target, rocksdb::DBOptions options, const rocksdb_options& sizes,
                           uint64_t first_write) {
   target.check = std::make_unique<wal_check>(first_write);
   options.wal_filter = target.check.get();
+  if (target.how == database::use::read_what_is_sound) { // RocksDB then ignores the errors of the logs too.
+    options.paranoid_checks = false;
+    target.check->stop_at_gap();
+  }
   target.guard = std::make_shared<write_guard>(target.path);
   options.env = target.guard->environment();
   target.health = std::make_shared<database_health>(target.path);
   options.listeners = {target.guard, target.health};
   rocksdb::DB* db = nullptr;
   auto families = column_families(sizes);
-  auto s = target.is_read_only ? rocksdb::DB::OpenForReadOnly(options, target.path, families, &target.families, &db)
-                               : rocksdb::DB::Open(options, target.path, families, &target.families, &db);
+  auto s = target.is_read_only() ? rocksdb::DB::OpenForReadOnly(options, target.path, families, &target.families, &db)
+                                 : rocksdb::DB::Open(options, target.path, families, &target.families, &db);
   target.db.reset(db);
   return s;
 }
@@ -103,7 +132,7 @@ status create_database(const std::string& path, const rocksdb_options& sizes) {
 
 /// Explains an error of check_logs(), which only reads. Files that another process is changing can look damaged.
 status explain_logs(const database& target, const rocksdb::Status& s) {
-  if (!target.is_read_only) {
+  if (!target.is_read_only()) {
     rocksdb::FileLock* lock = nullptr;
     auto locked = rocksdb::Env::Default()->LockFile(target.path + "/LOCK", &lock);
     if (locked.ok())
@@ -149,11 +178,15 @@ status check_opened(database& opened) {
     return explain(opened.path, s);
   if (format != format_version)
     return other_format(opened.path, format);
+  if (opened.how == database::use::read_what_is_sound)
+    return {};
   auto blobs = check_blob_files(opened);
-  return blobs.ok() ? status{} : damaged(opened.path, blobs.error);
+  if (blobs.ok())
+    return {};
+  return blobs.IsCorruption() ? damaged(opened.path, blobs.getState()) : cannot_open(opened.path, blobs.getState());
 }
 
-database_result open_checked(const std::string& path, const rocksdb_options& options, bool create, bool read_only) {
+database_result open_checked(const std::string& path, const rocksdb_options& options, bool create, database::use how) {
   std::error_code code;
   auto kind = fs::status(path, code);
   if (fs::exists(kind) && !fs::is_directory(kind))
@@ -162,7 +195,7 @@ database_result open_checked(const std::string& path, const rocksdb_options& opt
   if (there)
     there = !fs::is_empty(path, code);
   if (!fs::status_known(kind) || (fs::exists(kind) && code))
-    return {nullptr, {path + ": the database cannot be opened: " + code.message()}};
+    return {nullptr, cannot_open(path, code.message())};
   if (!there && !create)
     return {nullptr, damaged(path, "it is missing")};
   if (!there) {
@@ -172,10 +205,10 @@ database_result open_checked(const std::string& path, const rocksdb_options& opt
   }
   auto is_rocksdb = fs::exists(path + "/CURRENT", code);
   if (code)
-    return {nullptr, {path + ": the database cannot be opened: " + code.message()}};
+    return {nullptr, cannot_open(path, code.message())};
   auto mark = read_file(synced_mark::path_in(path));
   if (!mark.what.ok() && !is_media_error(mark.what.error))
-    return {nullptr, {path + ": the database cannot be opened: " + mark.what.error}};
+    return {nullptr, cannot_open(path, mark.what.error)};
   synced_state synced;
   auto marked = synced_mark::parse(path, mark, synced);
   if (!is_rocksdb && !marked.ok())
@@ -192,13 +225,13 @@ database_result open_checked(const std::string& path, const rocksdb_options& opt
 
   auto opened = std::make_unique<database>();
   opened->path = path;
-  opened->is_read_only = read_only;
+  opened->how = how;
   auto what = replay(*opened, options, synced);
   if (what.ok())
     what = check_opened(*opened);
   // What RocksDB replayed it has flushed to synced files: all of it is on disk now.
   auto last = what.ok() ? opened->db->GetLatestSequenceNumber() : 0;
-  if (what.ok() && !read_only)
+  if (what.ok() && !opened->is_read_only())
     what = opened->synced.open(path, {{}, last, last});
   if (!what.ok())
     return {nullptr, what};
@@ -214,9 +247,15 @@ database::~database() {
 }
 
 database_result open_database(const std::string& path, const rocksdb_options& options, bool create) {
-  return open_checked(path, options, create, false);
+  return open_checked(path, options, create, database::use::write);
 }
 
-database_result open_database_to_read(const std::string& path) { return open_checked(path, {}, false, true); }
+database_result open_database_to_read(const std::string& path) {
+  return open_checked(path, {}, false, database::use::read);
+}
+
+database_result open_damaged_database(const std::string& path, const rocksdb_options& options) {
+  return open_checked(path, options, false, database::use::read_what_is_sound);
+}
 
 } // namespace crema::storage

@@ -18,10 +18,13 @@ namespace crema::storage {
 
 /// An open database, and what must live as long as it.
 struct database {
+  enum class use : uint8_t { write, read, read_what_is_sound };
+
   ~database();
+  bool is_read_only() const { return how != use::write; }
 
   std::string path;
-  bool is_read_only = false;
+  use how = use::write;
   std::unique_ptr<wal_check> check;   ///< RocksDB keeps a pointer to it.
   std::shared_ptr<write_guard> guard; ///< Likewise.
   std::shared_ptr<database_health> health;
@@ -37,5 +40,7 @@ struct database_result {
 database_result open_database(const std::string& path, const rocksdb_options& options, bool create);
 /// Runs the same checks, and writes nothing.
 database_result open_database_to_read(const std::string& path);
+/// The same, but a damaged or missing table or blob file fails only the reads that need it.
+database_result open_damaged_database(const std::string& path, const rocksdb_options& options);
 
 } // namespace crema::storage

@@ -1,6 +1,6 @@
 #include "storage/table_files.hpp"
 
-#include "storage/database_health.hpp"
+#include "storage/damage.hpp"
 #include "storage/files.hpp"
 #include "storage/read_watch.hpp"
 #include "storage/running_read.hpp"
@@ -10,10 +10,12 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <filesystem>
 #include <optional>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include <fcntl.h>
@@ -33,7 +35,7 @@ IOStatus file_error(const char* action, const std::string& path) {
   auto code = errno;
   auto where = std::string{action} + ": " + path;
   auto why = std::generic_category().message(code);
-  if (is_media_error(why))
+  if (is_media_error(": " + why))
     return IOStatus::Corruption(where, why);
   return code == ENOENT ? IOStatus::PathNotFound(where, why) : IOStatus::IOError(where, why);
 }
@@ -90,7 +92,24 @@ private:
     return IOStatus::TimedOut();
   }
 
+  /// A volume that times out for a moment reports the error of a bad sector, so the read is repeated. A real one can
+  /// take the disk many seconds, and is not tried again afterwards.
   IOStatus read(uint64_t offset, size_t size, rocksdb::Slice* result, char* buffer) const {
+    if (offset == bad_offset_.load(std::memory_order_relaxed))
+      return IOStatus::Corruption("cannot read: " + path_, std::generic_category().message(EIO));
+    auto s = read_once(offset, size, result, buffer);
+    for (auto pause_ms : {20, 200}) {
+      if (!s.IsCorruption())
+        return s;
+      std::this_thread::sleep_for(std::chrono::milliseconds{pause_ms});
+      s = read_once(offset, size, result, buffer);
+    }
+    if (s.IsCorruption())
+      bad_offset_.store(offset, std::memory_order_relaxed);
+    return s;
+  }
+
+  IOStatus read_once(uint64_t offset, size_t size, rocksdb::Slice* result, char* buffer) const {
     auto may_wait = innermost_scope == nullptr || innermost_scope->may_wait_;
     size_t done = 0;
     *result = {buffer, 0};
@@ -120,6 +139,7 @@ private:
   descriptor file_;
   std::string path_;
   bool is_table_; ///< Otherwise a blob file.
+  mutable std::atomic<uint64_t> bad_offset_{UINT64_MAX};
 };
 
 namespace {

@@ -68,7 +68,7 @@ rocksdb::Status check_logs(const std::string& database, uint64_t synced, uint64_
 rocksdb::WalFilter::WalProcessingOption wal_check::LogRecordFound(unsigned long long, const std::string& file,
                                                                   const rocksdb::WriteBatch& batch,
                                                                   rocksdb::WriteBatch*, bool*) {
-  return accept(file, batch.Data()) ? WalProcessingOption::kContinueProcessing : WalProcessingOption::kCorruptedRecord;
+  return accept(file, batch.Data()) ? WalProcessingOption::kContinueProcessing : at_gap_;
 }
 
 bool wal_check::accept(const std::string& file, std::string_view record) {

@@ -28,6 +28,8 @@ public:
   WalProcessingOption LogRecordFound(unsigned long long number, const std::string& file,
                                      const rocksdb::WriteBatch& batch, rocksdb::WriteBatch* replacement,
                                      bool* replaced) override;
+  /// A gap then ends the replay without an error, which RocksDB would ignore without its paranoid checks.
+  void stop_at_gap() { at_gap_ = WalProcessingOption::kStopReplay; }
   /// Advances over the record, unless a gap precedes it.
   bool accept(const std::string& file, std::string_view record);
 
@@ -40,6 +42,7 @@ public:
 
 private:
   bool started_ = false;
+  WalProcessingOption at_gap_ = WalProcessingOption::kCorruptedRecord;
   uint64_t next_;                ///< The sequence number that the next record must start at.
   std::string file_ = "(*.log)"; ///< The file of the last good record.
 };

@@ -22,6 +22,7 @@ protocol::node_facts facts_of(const node_state& st) {
   facts.avoided_by = std::move(board.slow.avoided_by);
   facts.has_slow_links = !board.slow.links.empty();
   facts.exhausted = st.env->shared->disks.exhausted_members();
+  facts.damaged = st.env->shared->condition.damaged_members();
   facts.up = {facts.self};
   if (st.drained)
     facts.drained = {facts.self};

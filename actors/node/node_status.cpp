@@ -266,6 +266,8 @@ void add_incidents(const node_state& st, nlohmann::json& status) {
     auto x = st.env->shared->condition.incidents_of(m.id);
     if (!x.damage.empty() && member["state"] == "down")
       member["why"] = "its data is damaged";
+    else if (!x.damage.empty() && status.contains("safety"))
+      status["safety"] = m.name + " has damaged data: see incidents";
     if (!x.differing_settings.empty())
       status["settings"].push_back(
           {{"name", m.name}, {"warning", "its configuration differs from the cluster in " + x.differing_settings}});

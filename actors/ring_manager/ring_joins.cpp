@@ -31,15 +31,17 @@ void pass_on_join(ring_manager_self self, join_request x) {
 /// The encoded protocol::member_copies of this node; empty if it cannot vouch for its own data.
 std::string vouch_for_copies(const ring_manager_state& st) {
   const auto& board = st.env->shared->condition;
-  if (!board.fault().why.empty() || !board.incidents_of(st.env->self).damage.empty())
+  auto salvages = st.env->config.storage.on_damage == config::on_damage::salvage;
+  if (!board.fault().why.empty() || (salvages && !board.incidents_of(st.env->self).damage.empty()))
     return {};
   auto stored = st.store->load_records();
   if (!stored.what.ok() || !st.store->health().ok())
     return {};
   protocol::member_copies own{st.directories.own, st.directories.sealed, {}};
   for (const auto& [vnode, bytes] : stored.records)
-    if (auto record = protocol::decode_vnode_record(bytes);
-        record && record->role == protocol::vnode_role::owner && record->state == protocol::vnode_state::complete)
+    if (auto record = protocol::decode_vnode_record(bytes); record && record->role == protocol::vnode_role::owner &&
+                                                            record->state == protocol::vnode_state::complete &&
+                                                            record->losses.records.empty())
       own.complete.insert(vnode);
   return protocol::encode(own);
 }

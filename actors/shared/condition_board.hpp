@@ -55,6 +55,14 @@ public:
     auto found = incidents_.find(member);
     return found != incidents_.end() ? found->second : protocol::incidents{};
   }
+  std::set<node_id> damaged_members() const {
+    std::lock_guard lock{mutex_};
+    std::set<node_id> damaged;
+    for (const auto& [member, x] : incidents_)
+      if (!x.damage.empty())
+        damaged.insert(member);
+    return damaged;
+  }
   void set_incidents(node_id member, const protocol::incidents& x) {
     std::lock_guard lock{mutex_};
     incidents_[member] = {x.damage.substr(0, protocol::incidents::damage_bytes_max), x.repairs, x.restarts,

@@ -3,6 +3,7 @@
 #include "apps/node/inquiry.hpp"
 #include "apps/node/restart.hpp"
 #include "apps/node/start_checks.hpp"
+
 #include "protocol/health/self_repair.hpp"
 #include "storage/damage.hpp"
 #include "storage/damaged_files.hpp"
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <future>
+#include <thread>
 
 namespace crema {
 
@@ -18,6 +20,8 @@ namespace {
 using repair_kind = protocol::repair_decision::kind;
 
 constexpr std::chrono::seconds inquiry_interval{1};
+/// A volume may fail reads for so long without any harm to its data.
+constexpr std::chrono::seconds read_errors_pass_within{20};
 constexpr const char* damage_guide = "docs/guide/troubleshooting.md, \"A damaged database\"";
 
 void restart_node(spdlog::logger& log) {
@@ -45,25 +49,79 @@ public:
       : self_(self), config_(config), me_(me), history_(history), damage_(std::move(damage)), peers_(history.peers()) {}
 
   /// @returns false if a signal has come first.
-  result<bool> wait_and_set_aside(const storage::descriptor& lock) {
+  result<bool> repair(const storage::descriptor& lock) {
     constexpr auto why = "waiting for the repair of its damaged data";
     gateway::http::waiting_server probes{why, self_.tls_for_clients(), self_.log};
     if (auto failure = probes.start(me_.http_host, me_.http_port))
       return fail("HTTP: " + *failure);
-    self_.manager.ready(why);
+    if (!peers_.empty() || storage::is_media_error(damage_))
+      self_.manager.ready(why);
     inquiry asking{config_, me_};
     do {
       CREMA_TRY(auto files, storage::measure_damaged_files(me_.data_dir));
+      if (files.has_database && !files.has_copy && reads_again())
+        return clear_suspicion().map([] { return true; });
       auto decision = decide(asking, files);
-      if (decision.what != repair_kind::wait)
+      if (peers_.empty() && !has_patience())
+        return fail(fmt::format("no other node has its data. Restore {} from a copy, or set storage.on_damage to "
+                                "\"salvage\" to read what is intact, or start empty with `crema rebuild --force` ({})",
+                                me_.data_dir, damage_guide));
+      if (decision.what == repair_kind::copy && copy_sound_data(files))
+        return history_.note_repair(false, false).map([] { return true; });
+      if (decision.what > repair_kind::copy)
         return give_up_files(decision.what, files, lock).map([] { return true; });
-      if (std::exchange(obstacle_, decision.obstacle) != decision.obstacle)
+      if (decision.what == repair_kind::wait && std::exchange(obstacle_, decision.obstacle) != decision.obstacle)
         self_.log->error("this node stays out because {} ({})", obstacle_, damage_guide);
-    } while (wait_for_signal(self_.signals, inquiry_interval) == 0);
+    } while (!is_stopped_ && wait_for_signal(self_.signals, inquiry_interval) == 0);
     return false;
   }
 
 private:
+  /// True if the damage was an error of a read, and all files can be read now.
+  bool reads_again() {
+    if (!storage::is_media_error(damage_))
+      return false;
+    if (files_)
+      storage::read_again(*files_);
+    else if (auto all = storage::read_database_files(me_.data_dir))
+      files_ = std::move(*all);
+    return files_ && files_->unreadable.empty();
+  }
+
+  bool has_patience() const {
+    return storage::is_media_error(damage_) && std::chrono::steady_clock::now() < began_ + read_errors_pass_within;
+  }
+
+  /// A copy would take an outage of the volume for the loss of everything that it cannot read.
+  bool has_failed_volume() const {
+    return storage::is_media_error(damage_) && (!files_ || files_->shows_failed_volume());
+  }
+
+  result<void> clear_suspicion() const {
+    self_.log->warn("all files can be read again, so the error was the volume's and no data is damaged");
+    std::this_thread::sleep_for(inquiry_interval); // The error may come back at each start.
+    return storage::forget_damage(me_.data_dir);
+  }
+
+  /// After a failure the node goes on like one whose own records are damaged.
+  bool copy_sound_data(const storage::damaged_files& files) {
+    self_.log->warn("this node repairs itself: it copies the sound part of its database, {} MB",
+                    files.database_bytes >> 20);
+    storage::copy_terms terms;
+    terms.options.memtable_bytes = size_t{config_.storage.memtable_mb} << 20;
+    terms.room = has_room(files) ? std::nullopt : std::optional{files.free_bytes};
+    terms.goes_on = [this] { return !(is_stopped_ = is_stopped_ || wait_for_signal(self_.signals, {}) != 0); };
+    auto damaged = storage::replace_with_sound_copy(me_.data_dir, storage::current_boot_id(), terms);
+    if (damaged) {
+      self_.log->warn("the damage has touched {} vnodes, which get what they lack from other replicas", *damaged);
+    } else {
+      constexpr uint64_t more_room = 16 << 20;
+      self_.log->error("the sound data cannot be copied: {}", storage::without_advice(damaged.error().text));
+      copies_above_ = storage::is_damage(damaged.error().text) ? UINT64_MAX : files.free_bytes + more_room;
+    }
+    return damaged.has_value();
+  }
+
   protocol::repair_decision decide(inquiry& asking, const storage::damaged_files& files) {
     auto facts = own_facts(files);
     auto report = obstacle_.empty() ? damage_ : damage_ + ". The node stays out because " + obstacle_;
@@ -78,11 +136,14 @@ private:
       learn_peers(*reply.ring);
       facts.answers[reply.member] = {std::move(*reply.ring), protocol::decode_member_copies(reply.copies)};
     }
+    if (has_patience() && files.has_database && !files.has_copy)
+      return {repair_kind::wait, "its volume fails reads, which may pass"};
     if (config_.storage.on_damage == config::on_damage::wait)
       return {repair_kind::wait, "storage.on_damage is \"wait\": stop it, and run `crema rebuild`"};
-    if (facts.answers.empty() && !refusal.empty())
-      return {repair_kind::wait, refusal};
-    return protocol::decide_repair(facts);
+    auto decision = protocol::decide_repair(facts);
+    if (decision.what == repair_kind::wait && facts.answers.empty() && !refusal.empty())
+      decision.obstacle = refusal;
+    return decision;
   }
 
   protocol::repair_facts own_facts(const storage::damaged_files& files) const {
@@ -90,14 +151,20 @@ private:
     facts.self = me_.name;
     facts.origin = history_.origin();
     facts.recent_repairs = is_resumed(files) ? 0 : history_.recent().repairs;
+    facts.may_have_own_records =
+        files.free_bytes >= copies_above_ && (files.has_copy || (files.has_database && !has_failed_volume()));
     if (!files.has_database)
       return facts;
+    facts.has_room = has_room(files);
+    facts.kept_databases = files.kept_databases;
+    return facts;
+  }
+
+  bool has_room(const storage::damaged_files& files) const {
     auto reserve = uint64_t{config_.storage.reserve_mb} << 20;
     if (reserve == 0)
       reserve = protocol::default_reserve(files.disk_bytes, uint64_t{config_.storage.memtable_mb} << 20);
-    facts.has_room = files.free_bytes >= files.database_bytes + reserve;
-    facts.kept_databases = files.kept_databases;
-    return facts;
+    return files.free_bytes >= files.database_bytes + reserve;
   }
 
   bool is_resumed(const storage::damaged_files& files) const { return history_.rejoins() && !files.has_database; }
@@ -116,7 +183,7 @@ private:
     CREMA_CHECK(storage::vacate_damaged_folder(directory));
     if (how == repair_kind::discard)
       CREMA_CHECK(storage::delete_database(directory));
-    CREMA_CHECK(history_.note_repair(is_resumed(files)));
+    CREMA_CHECK(history_.note_repair(is_resumed(files), true));
     if (auto moved = storage::set_aside(directory, lock); !moved.ok())
       return fail(moved.error);
     if (how == repair_kind::keep_redundant && files.has_database)
@@ -136,6 +203,10 @@ private:
   const std::string damage_;
   std::vector<config::address> peers_;
   std::string obstacle_; // As last logged.
+  const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  std::optional<storage::read_files> files_; // Only after an error of a read.
+  uint64_t copies_above_ = 0;                // The free bytes from which a copy that has failed is tried again.
+  bool is_stopped_ = false;
 };
 
 } // namespace
@@ -162,20 +233,30 @@ int repair_node(const process& self, const config::cluster_config& config, const
     return node_misconfigured;
   }
   self.log->critical("this node serves nothing, because it has recorded damage: {}", damage);
-  if (history.peers().empty()) {
-    self.log->critical("no other node has its data. Restore {} from a copy, or set storage.on_damage to \"salvage\" to "
-                       "read what is intact, or start empty with `crema rebuild --force` ({})",
-                       me.data_dir, damage_guide);
-    return node_failed;
-  }
-  auto is_empty = damaged_node{self, config, me, history, damage}.wait_and_set_aside(lock);
-  if (!is_empty)
-    self.log->critical("the repair has failed: {}", is_empty.error().text);
-  else if (!*is_empty)
+  auto is_repaired = damaged_node{self, config, me, history, damage}.repair(lock);
+  if (!is_repaired)
+    self.log->critical("this node cannot repair itself: {}", is_repaired.error().text);
+  else if (!*is_repaired)
     return node_ok;
   else
     restart_node(*self.log);
   return node_failed;
+}
+
+std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged) {
+  constexpr size_t named_max = 3;
+  if (damaged.empty())
+    return {};
+  std::vector<std::string> names;
+  for (size_t i = 0; i < std::min(damaged.size(), named_max); ++i) {
+    const auto* bucket = ring.find_bucket(damaged[i].bucket);
+    names.push_back(
+        fmt::format("partition {} of bucket {}", damaged[i].partition, bucket != nullptr ? bucket->name : "?"));
+  }
+  if (damaged.size() > named_max)
+    names.push_back(fmt::format("{} more", damaged.size() - named_max));
+  return fmt::format("it has lost keys of {}, and waits for another replica to bring them back ({})",
+                     fmt::join(names, ", "), damage_guide);
 }
 
 join_end find_cluster_again(const process& self, const config::cluster_config& config, const config::node_config& me,

@@ -1,7 +1,10 @@
 // The life of a node whose files are damaged. Each arrow is a new start of the program, and each state is on disk, so a
 // crash or a supervisor changes nothing.
 //
-//   serves ── record_damage ──▶ stays out, and asks its peers ── repair_node ──▶ rejoins empty, and is refilled
+//                                                               ┌─▶ serves: its files could be read after all
+//   serves ── record_damage ──▶ stays out ── repair_node ───────┼─▶ serves a copy of its sound data, and fetches the
+//   rest
+//                                                               └─▶ rejoins empty, and is refilled
 #pragma once
 
 #include "apps/node/history_keeper.hpp"
@@ -17,10 +20,13 @@ std::string damage_summary(const std::string& error);
 /// @param restarts the program then starts again, and the call returns only if that fails.
 void record_damage(const process& self, storage::data_directory& directory, const std::string& error, bool restarts);
 
-/// Waits until the node may give up its files, sets them aside, and starts the program again.
+/// Finds a way to go on, which may take long, and starts the program again.
 /// @param damage as recorded. @returns the exit code, if the node is stopped or cannot be repaired.
 int repair_node(const process& self, const config::cluster_config& config, const config::node_config& me,
                 history_keeper& history, const std::string& damage);
+
+/// The text for the status while vnodes lack records.
+std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged);
 
 /// Waits for a member, because a node that a repair has emptied must not found a cluster.
 join_end find_cluster_again(const process& self, const config::cluster_config& config, const config::node_config& me,

@@ -42,11 +42,11 @@ result<void> history_keeper::note_restart() {
   return save(std::move(next));
 }
 
-result<void> history_keeper::note_repair(bool is_resumed) {
+result<void> history_keeper::note_repair(bool is_resumed, bool rejoins) {
   auto next = history_;
   if (!is_resumed)
     next.repairs_ms.push_back(host_time_ms());
-  next.rejoins = true;
+  next.rejoins = rejoins;
   return save(std::move(next));
 }
 

@@ -27,8 +27,8 @@ public:
 
   // These need the lock of the data directory.
   result<void> note_restart();
-  /// @param is_resumed the repair has been counted already.
-  result<void> note_repair(bool is_resumed);
+  /// @param is_resumed the repair has been counted already. @param rejoins it empties the node.
+  result<void> note_repair(bool is_resumed, bool rejoins);
   /// The node has this ring in its store. Writes only if the addresses have changed.
   result<void> note_ring(const protocol::ring& ring, uint64_t origin, node_id self);
 

@@ -7,6 +7,7 @@
 #include "config/share_of_cores.hpp"
 #include "protocol/health/node_condition.hpp"
 #include "storage/damage.hpp"
+#include "storage/damaged_files.hpp"
 
 #include <fmt/format.h>
 
@@ -177,10 +178,26 @@ void running_node::note_agreement(const protocol::ring& ring) {
 
 void running_node::publish_incidents() const {
   auto own = history_.recent();
-  own.damage = salvaged_damage_;
+  own.damage = salvaged_damage_.empty() ? losses_.value_or("") : salvaged_damage_;
   if (self_.hooks != nullptr)
     own.differing_settings = self_.hooks->differing_settings();
   env_->shared.write().condition.set_incidents(env_->self, own);
+}
+
+/// Only a start brings new losses.
+void running_node::watch_losses() {
+  auto damaged = storage::damaged_vnodes(*store_);
+  if (!damaged)
+    return self_.log->error("{}", damaged.error().text);
+  auto before = std::exchange(losses_, describe_losses(*ring_.get(), *damaged));
+  if (!before && !damaged->empty())
+    env_->record({protocol::event_kind::repair, me_.name + " runs on the sound part of its data: " + *losses_});
+  if (!damaged->empty() || env_->config.storage.on_damage == config::on_damage::salvage)
+    return;
+  if (before)
+    env_->record({protocol::event_kind::repair, me_.name + " has got its lost keys back"});
+  if (auto noted = storage::note_losses_repaired(me_.data_dir); !noted)
+    self_.log->error("{}", noted.error().text);
 }
 
 /// A compaction can find damage while no actor uses the store.
@@ -189,6 +206,8 @@ void running_node::watch_data() {
     self_.log->critical("the store failed: {}", health.error);
     on_fatal_error(health.error);
   }
+  if (losses_ != "")
+    watch_losses();
   publish_incidents();
   if (auto noted = history_.note_ring(*ring_.get(), env_->origin, env_->self); !noted)
     self_.log->error("{}", noted.error().text);

@@ -68,6 +68,7 @@ private:
   void record_start() const;
   void publish_incidents() const;
   void watch_data();
+  void watch_losses();
   node_hooks::node_view view_for_hooks(std::set<peer_call> calls) const;
   void dial_moved(const node_hooks::node_view& view);
   void send_clients_away();
@@ -78,6 +79,7 @@ private:
   storage::data_directory& directory_;
   history_keeper& history_;
   const std::string salvaged_damage_ = directory_.damage(); // The damage that the node has started with.
+  std::optional<std::string> losses_;                       // From describe_losses(), once the store has been asked.
   std::mutex ending_;                                       // The thread that ends the process holds it.
   const std::shared_ptr<storage::store> store_;
   const std::shared_ptr<gateway::event_log> events_;

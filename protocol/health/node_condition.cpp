@@ -101,6 +101,16 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
   return faults.empty() ? "no partition has a primary" : "no quorum: requests wait for " + faults;
 }
 
+/// Members do not tell which of their partitions lack keys, so this may also name one that is served.
+std::string outage_by_damage(const ring& ring, const node_facts& facts) {
+  if (!facts.damaged.empty())
+    for (const auto& [vnode, roles] : ring.roles)
+      if (std::includes(facts.damaged.begin(), facts.damaged.end(), roles.in_sync.begin(), roles.in_sync.end()))
+        return "bucket " + ring.find_bucket(vnode.bucket)->name +
+               " has a partition whose replicas in sync are all on damaged nodes: see `crema ctl status`";
+  return {};
+}
+
 } // namespace
 
 std::string node_facts::fault_of(node_id node) const {
@@ -201,6 +211,8 @@ node_condition assess(const ring& ring, const node_facts& facts) {
     if (b.has_primaries() && x.strong_outage.empty() && ring.roles.count(strong_vnodes(ring, b).front()) > 0)
       x.strong_outage = "bucket " + b.name + " has no quorum" + (cure.empty() ? "" : ", and waits for " + cure);
   }
+  if (x.strong_outage.empty())
+    x.strong_outage = outage_by_damage(ring, facts);
   if (facts.has_slow_links && x.strong_outage.empty())
     x.strong_outage = "the links are too slow for peers.failover_ms: see `crema ctl status`";
   if (!serves_a_key)

@@ -24,6 +24,7 @@ struct node_facts {
   std::map<node_id, std::string> unfit_peers; ///< Their own_fault::why.
   std::map<node_id, uint64_t> directories;    ///< The data directories that members run with, as far as known.
   std::set<node_id> exhausted;                ///< Members at disk_level::exhausted.
+  std::set<node_id> damaged;                  ///< Members that have last reported damage, such as lost keys.
   std::set<node_id> avoided_by;               ///< slow_report::avoided_by.
   bool has_slow_links = false;                ///< slow_report::links is set.
 

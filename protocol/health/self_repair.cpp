@@ -47,22 +47,15 @@ public:
 
   /// Empty if the partition can do without this node.
   std::string lack_of_copies(const bucket& b, partition_id partition) const {
-    auto others = ring_.owners_of(partition, b);
-    auto owners = others.size();
+    auto others = ring_.holders_of(partition, b);
     others.erase(std::remove(others.begin(), others.end(), self_), others.end());
     if (others.empty())
       return " has no other replica: restore this node's directory from a copy, or give that data up with `crema "
              "rebuild --force`";
     if (b.has_primaries())
       return lack_of_in_sync_replica({b.id, partition});
-    std::vector<node_id> lacking;
-    for (auto node : others)
-      if (auto found = sound_.find(node);
-          found == sound_.end() || found->second->complete.count({b.id, partition}) == 0)
-        lacking.push_back(node);
-    // Any N - W + 1 other owners include a second holder of each write that W > 1 owners have acknowledged.
-    auto needed = std::min(owners - std::min<size_t>({owners, b.w, b.beside().w}) + 1, others.size());
-    return others.size() - lacking.size() >= needed ? "" : " has too few complete replicas" + waiting_for(lacking);
+    auto is_source = [&](node_id node) { return vouches_for(node, {b.id, partition}); };
+    return std::any_of(others.begin(), others.end(), is_source) ? "" : " has no complete replica" + waiting_for(others);
   }
 
   bool may_hold(const bucket& b, partition_id partition) const {
@@ -76,10 +69,15 @@ public:
       return 0;
     const auto& in_sync = roles->second.in_sync;
     return static_cast<size_t>(
-        std::count_if(in_sync.begin(), in_sync.end(), [this](node_id x) { return sound_.count(x) > 0; }));
+        std::count_if(in_sync.begin(), in_sync.end(), [&](node_id x) { return vouches_for(x, vnode); }));
   }
 
 private:
+  bool vouches_for(node_id node, vnode_id vnode) const {
+    auto found = sound_.find(node);
+    return found != sound_.end() && found->second->complete.count(vnode) > 0;
+  }
+
   std::string lack_of_in_sync_replica(vnode_id vnode) const {
     auto found = ring_.roles.find(vnode);
     if (found == ring_.roles.end())
@@ -134,6 +132,8 @@ repair_decision decide_about_files(const repair_facts& facts, bool is_redundant)
 } // namespace
 
 repair_decision decide_repair(const repair_facts& facts) {
+  if (facts.may_have_own_records)
+    return {repair_decision::kind::copy};
   if (facts.recent_repairs >= recent_repairs_max)
     return stay_out("it was repaired " + std::to_string(facts.recent_repairs) + " times in 24 hours: replace the disk");
   const auto* newest = newest_ring_in(facts);

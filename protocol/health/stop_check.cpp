@@ -60,6 +60,9 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
     if (able.count(m.id) == 0)
       return m.name + " has a new data directory, which is not admitted yet";
   }
+  for (const auto& m : ring.members)
+    if (facts.damaged.count(m.id) > 0 && is_counted_on(ring, m))
+      return m.name + " has damaged data";
   if (facts.has_slow_links)
     return "the links are too slow for peers.failover_ms";
   if (ring.job || ring.joint() || !ring.former.empty())

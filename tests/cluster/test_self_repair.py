@@ -1,4 +1,4 @@
-"""A node with damaged files stays out, and refills itself when that is safe."""
+"""A node with damaged files goes on with its sound data, or stays out until it can be refilled."""
 
 import contextlib
 import json
@@ -6,11 +6,13 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
+import unittest
 import urllib.error
 import urllib.request
 
 import disks
-from harness import BINARY, SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SANITIZED, SLOWNESS, ClusterCase, wait_until
 from serve import SECRET, Served
 
 HEALS = 60 * SLOWNESS
@@ -30,11 +32,22 @@ def break_database(node):
     return node
 
 
+def stop_with_table_files(node):
+    node.terminate()
+    node.start()
+    wait_until(lambda: node.check_runs() or answers(node), HEALS, f"{node.name} has opened its database")
+    node.terminate()  # The start has moved the write-ahead log into table files.
+    return node
+
+
+def answers(node):
+    with contextlib.suppress(OSError):
+        return node.ask("PING") is not None
+
+
 def flip_bit_of(node, key):
     """Stops the node, and leaves damage that only a read of this key's block finds."""
-    node.terminate()
-    node.start().wait_ready().terminate()  # A start moves the write-ahead log into table files.
-    for file in data_of(node).glob("db/*.sst"):
+    for file in data_of(stop_with_table_files(node)).glob("db/*.sst"):
         part = VALUES[key][100:140]
         file.write_bytes(file.read_bytes().replace(part, bytes([part[0] ^ 0x40]) + part[1:]))
     return node
@@ -65,7 +78,7 @@ def run_tool(node, *words):
                           text=True, timeout=HEALS, check=False)
 
 
-class SelfRepair(ClusterCase):
+class RepairCase(ClusterCase):
     def fill(self, node, db=0):
         with node.client(db=db) as client:
             wait_until(lambda: all(x == "OK" for x in client.pipeline([("SET", *x) for x in VALUES.items()])), HEALS, "writes succeed")
@@ -79,8 +92,8 @@ class SelfRepair(ClusterCase):
         return cluster
 
     def wait_repaired(self, node, times=1, dbs=(0,)):
-        wait_until(lambda: node.ready() and incidents(node, node.status()["node"])["repairs_24h"] == times and is_level(node), HEALS,
-                   f"{node.name} has been repaired {times} times")
+        wait_until(lambda: node.ready() and incidents(node, node.status()["node"])["repairs_24h"] == times and is_level(node) and
+                   not incidents(node, node.status()["node"])["damage"], HEALS, f"{node.name} has been repaired {times} times")
         for db in dbs:
             with node.client(db=db) as client:
                 self.assertEqual(client.pipeline([("GET", key) for key in VALUES]), list(VALUES.values()))
@@ -89,6 +102,8 @@ class SelfRepair(ClusterCase):
         wait_until(lambda: node.check_runs() or words in incidents(observer, node.name)["damage"], HEALS, f"the status says {words!r}")
         self.assertRaises(OSError, node.ask, "PING")
 
+
+class SelfRepair(RepairCase):
     def test_a_served_node_that_reads_a_bad_block_heals_without_a_supervisor(self):
         nodes = Served(self)
         first = nodes.add("--secret", SECRET).start().wait_ready()
@@ -113,11 +128,45 @@ class SelfRepair(ClusterCase):
         flip_bit_of(node, "key-150").start().wait_ready()
         cluster["n1"].ctl("repair")
         self.wait_repaired(node, dbs=(0, 1))
+        wait_until((data_of(node) / "damaged/REDUNDANT").exists, HEALS, "all lost keys are back")
         for times in 2, 3:
             self.wait_repaired(break_database(node).start(), times, dbs=(0, 1))
-            self.assertEqual(len(list(data_of(node).glob("damaged*/db"))), times, "each may hold a write with W = 1")
+            self.assertEqual(len(list(data_of(node).glob("damaged*/db"))), times - 1, "each may hold a write with W = 1")
         self.wait_out(break_database(node).start(), cluster["n1"], "replace the disk")
         self.assertRegex(http(cluster["n1"], "/metrics")[1], r'crema_member_repairs{member="n2"} 3\b')
+
+    def test_two_damaged_nodes_serve_again_while_the_third_is_dead(self):
+        for buckets in STRONG, EVENTUAL_AND_CAUSAL:
+            first, second, third = self.filled(buckets)
+            third.kill()
+            for node, key in (first, "key-150"), (second, "key-75"):
+                flip_bit_of(node, key).start()
+            for node in first, second:
+                def has_read_all():
+                    with contextlib.suppress(OSError):
+                        node.ctl("repair")
+                        return all(node.ask("GET", key) == value for key, value in VALUES.items())
+                wait_until(has_read_all, HEALS, "all keys are served")
+            self.fill(first)
+            self.assertGreater(sum(incidents(first, node.name)["repairs_24h"] for node in (first, second)), 0)
+
+    def test_a_key_without_another_replica_costs_only_its_partition(self):
+        cluster = self.filled([{"name": "scratch", "db": 0, "n": 1, "sloppy": False}], size=2)
+        for node in cluster:
+            flip_bit_of(node, "key-150").start()
+
+        def replies():
+            with contextlib.suppress(OSError):
+                return {key: cluster["n1"].ask("GET", key) for key in VALUES}
+            return {}
+
+        def damaged():
+            replies()
+            with contextlib.suppress(OSError):
+                return [x for x in cluster if "has lost keys of partition" in incidents(cluster["n1"], x.name)["damage"]]
+        wait_until(damaged, HEALS, "the status names the partition")
+        wait_until(lambda: sum(x == VALUES[key] for key, x in replies().items()) > len(VALUES) * 3 // 4, HEALS, "the others serve")
+        self.assertNotIn(None, replies().values(), "a lost key is never called absent")
 
     def test_a_node_waits_for_its_peers_and_finishes_an_interrupted_repair(self):
         cluster = self.filled(STRONG)
@@ -143,7 +192,7 @@ class SelfRepair(ClusterCase):
         for node in break_database(first), break_database(second):
             node.start()
         for node, other in (first, second), (second, first):
-            self.wait_out(node, observer, f"too few complete replicas: waiting for {other.name}")
+            self.wait_out(node, observer, f"no complete replica: waiting for {other.name}")
             self.assertFalse((data_of(node) / "damaged").exists())
 
     def test_a_node_that_has_joined_finds_its_cluster_without_the_option(self):
@@ -218,3 +267,48 @@ class SelfRepair(ClusterCase):
         node.start().wait_ready()
         self.assertEqual(incidents(node, "n2")["restarts_1h"], 3)
         wait_until(lambda: 'crema_member_restarts{member="n2"} 3' in http(observer, "/metrics")[1], HEALS, "n1 shows the restarts")
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
+class ReadErrors(RepairCase):
+    def on_faulty_volume(self, size):
+        cluster = self.filled([{**STRONG[0], "n": size}], size=size)
+        library, self.fault = cluster.directory / "fail_reads.so", cluster.directory / "fault"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("fail_reads.c")], check=True)
+        for node in cluster:
+            stop_with_table_files(node)
+            node.environment = {"LD_PRELOAD": str(library), "FAULT_FILE": str(self.fault)}
+            node.start().wait_ready()
+        return cluster
+
+    def test_an_outage_of_all_volumes_is_no_damage(self):
+        cluster = self.on_faulty_volume(3)
+        self.fault.write_text("all")
+        for node in cluster:
+            node.kill()
+            node.start()
+        wait_until(lambda: all("its volume fails reads" in x.log_text() for x in cluster), HEALS, "all nodes wait")
+        self.fault.unlink()
+        for node in cluster:
+            self.wait_repaired(node, times=0)
+            self.assertFalse((data_of(node) / "damaged").exists())
+
+    def test_a_bad_sector_is_damage(self):
+        node = self.on_faulty_volume(3)["n1"]
+        node.terminate()
+        node.environment["FAULT_FILE"] = str(self.fault) + "1"
+        pathlib.Path(node.environment["FAULT_FILE"]).write_text("50000")
+        os.utime(node.environment["FAULT_FILE"], (time.time() + 1,) * 2)
+        node.start().wait_ready()
+        wait_until(lambda: node.cluster["n2"].ctl("repair") and "Input/output error" in node.log_text(), HEALS, "a scrub meets it")
+        self.wait_repaired(node)
+
+    def test_a_failed_stat_ends_only_one_start(self):
+        node = self.on_faulty_volume(1)["n1"]
+        node.terminate()
+        self.fault.write_text("stat")
+        self.assertEqual(node.start().process.wait(HEALS), 1)
+        self.assertIn("Stale file handle", node.log_text())
+        self.fault.unlink()
+        node.kill()
+        self.wait_repaired(node.start(), times=0)

@@ -1,6 +1,8 @@
 // What rocksdb_store refuses, and what it takes up again after a crash. A crash is a copy of the directory of an open
 // store: what the kernel holds at that moment.
+#include "storage/damage.hpp"
 #include "storage/keys.hpp"
+#include "storage/record_file.hpp"
 #include "storage/rocksdb_store.hpp"
 #include "storage/rocksdb_tuning.hpp"
 #include "tests/storage/store_contents.hpp"
@@ -240,6 +242,22 @@ TEST_F(RocksdbDamage, ADatabaseOfANewerFormatIsRefused) {
   auto path = flushed(10);
   change(path, [](rocksdb::DB& db, const auto& families) { return set_format(db, families[cf_meta], "3"); });
   expect_refused(path, "of format \"3\"");
+}
+
+TEST_F(RocksdbDamage, TheManifestOfANewerRocksdbIsNoDamage) {
+  auto path = flushed(10);
+  auto manifest = newest(path, "MANIFEST");
+  auto sound = read(manifest);
+  const std::string bound{"\x09k\x7e\1\0\0\0\0\0\0", 10}; // A key, with a type that no RocksDB has yet.
+  auto record = std::string{"\1\x67\0\x63\1", 5} + bound + bound + "\1\1\1"; // It adds a table file.
+  std::string header;
+  protocol::byte_writer{header}.u64(masked_crc32c(record) | uint64_t{record.size() - 1} << 32);
+  overwrite(manifest, sound + header.substr(0, 6) + record);
+  auto refusal = open(path).what.error;
+  EXPECT_NE(refusal.find("newer RocksDB"), std::string::npos) << refusal;
+  EXPECT_FALSE(is_damage(refusal));
+  overwrite(manifest, sound);
+  EXPECT_EQ(prefix(*open(path).opened), 10U);
 }
 
 TEST_F(RocksdbDamage, AMissingColumnFamilyIsRefusedAndNotMadeAnew) {

@@ -112,16 +112,25 @@ TEST_F(SelfRepair, OnlySealedMembersVoteInTheFirstEpoch) {
   EXPECT_TRUE(waits("too few votes"));
 }
 
-TEST_F(SelfRepair, TheCompleteOwnersMustOverlapEveryWriteQuorum) {
-  use_mode(bucket_mode::eventual, {3, 1, 3});
-  EXPECT_EQ(hear("bde"), kind::keep);
-  for (auto [mode, w] : {std::pair{bucket_mode::eventual, 2U}, {bucket_mode::causal, 1U}}) {
-    use_mode(mode, {3, w, w});
-    EXPECT_EQ(hear("bde"), kind::wait);
-    EXPECT_EQ(hear("bcd"), kind::keep);
-    facts.answers["c"].copies = member_copies{102, true, {}};
-    EXPECT_TRUE(waits("too few complete replicas: waiting for c"));
+TEST_F(SelfRepair, ANodeWithItsOwnRecordsNeedsNobody) {
+  facts.may_have_own_records = true;
+  facts.recent_repairs = recent_repairs_max;
+  EXPECT_EQ(hear(""), kind::copy);
+}
+
+TEST_F(SelfRepair, OneCompleteOwnerIsASourceForAnEmptyNode) {
+  for (auto mode : {bucket_mode::eventual, bucket_mode::causal}) {
+    use_mode(mode, {3, 2, 2});
+    EXPECT_EQ(hear("bde"), kind::keep);
+    facts.answers["b"].copies = member_copies{101, true, {}};
+    EXPECT_TRUE(waits("has no complete replica: waiting for b, c"));
   }
+}
+
+TEST_F(SelfRepair, AReplicaInSyncThatHasLostRecordsIsNoSource) {
+  hear("bde");
+  facts.answers["b"].copies = member_copies{101, true, {}};
+  EXPECT_TRUE(waits("no sound replica in sync"));
 }
 
 TEST_F(SelfRepair, TheOnlyReplicaIsNeverGivenUp) {

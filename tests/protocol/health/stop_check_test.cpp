@@ -71,6 +71,16 @@ protected:
 
 } // namespace
 
+TEST_F(StopCheck, NoNodeMayStopWhileAMemberLacksKeys) {
+  report(1, 1, 1);
+  ASSERT_EQ(now(), reasons{});
+  facts.damaged = {b};
+  EXPECT_EQ(now(), (reasons{"", "b has damaged data"}));
+  EXPECT_EQ(assess(cluster, facts).why_not_healthy(), "");
+  cluster.roles[strong_vnode].in_sync = {b};
+  EXPECT_NE(assess(cluster, facts).why_not_healthy().find("all on damaged nodes"), std::string::npos);
+}
+
 TEST_F(StopCheck, ANodeDoesNotTrustTheRingThatItStartedWith) {
   EXPECT_EQ(now().first, "a is catching up");
   epochs = {{b, 3}, {c, 3}};

@@ -1,0 +1,313 @@
+#include "storage/sound_copy.hpp"
+
+#include "protocol/modes/strong/log/log_message.hpp"
+#include "protocol/modes/strong/records.hpp"
+#include "storage/damage.hpp"
+#include "storage/files.hpp"
+#include "storage/keys.hpp"
+#include "storage/read_watch.hpp"
+#include "storage/rocksdb_open.hpp"
+
+#include <deque>
+#include <filesystem>
+
+namespace crema::storage {
+
+namespace {
+
+/// Above the keys of every column family: no bucket has this id.
+const std::string after_all_keys(vnode_prefix_bytes + 1, '\xff');
+
+/// The average of two keys, read as fractions in base 256. It is one byte longer than the longer of them.
+std::string midpoint(std::string low, std::string high) {
+  auto size = std::max(low.size(), high.size()) + 1;
+  low.resize(size);
+  high.resize(size);
+  unsigned carry = 0;
+  for (auto i = size; i-- > 0; carry >>= 8) {
+    carry += static_cast<uint8_t>(low[i]) + static_cast<uint8_t>(high[i]);
+    low[i] = static_cast<char>(carry);
+  }
+  for (auto& byte : low) {
+    carry = carry << 8 | static_cast<uint8_t>(byte);
+    byte = static_cast<char>(carry >> 1);
+    carry &= 1;
+  }
+  low.erase(low.find_last_not_of('\0') + 1);
+  return low;
+}
+
+bool is_unreadable(const rocksdb::Status& s) { return s.IsCorruption() || s.IsPathNotFound(); }
+
+/// On disk: bytes next key of `data` | key_ranges lost of data, log and due entries.
+std::string progress_path(const std::string& copy) { return copy + "/PROGRESS"; }
+
+class copier {
+public:
+  copier(database& from, database& to, const copy_terms& terms) : from_(from), to_(to), terms_(terms) {}
+
+  result<database_losses> run() {
+    std::string next;
+    auto resumes = has_consumed_original(to_.path);
+    if (resumes || terms_.room)
+      CREMA_CHECK(plan_consumption(resumes));
+    if (resumes) {
+      CREMA_TRY(next, load_progress());
+    } else {
+      key_ranges none;
+      CREMA_CHECK(copy(cf_meta, {}, none));
+      CREMA_CHECK(copy(cf_log, {}, lost_.log));
+      CREMA_CHECK(copy(cf_due, {}, lost_.due_entries));
+    }
+    CREMA_CHECK(copy(cf_data, next, lost_.data));
+    CREMA_CHECK(rescue_logged_keys());
+    CREMA_CHECK(write());
+    CREMA_CHECK(checked(to_.db->Flush({}, to_.families)));
+    return lost_;
+  }
+
+private:
+  result<void> copy(column_family which, std::string next, key_ranges& lost) {
+    constexpr size_t ranges_of_vnode_max = 256; // The rest of such a vnode counts as lost.
+    std::map<std::string, size_t> ranges_by_vnode;
+    auto has_passed_file = [&] {
+      return which == cf_data && !consumable_.empty() && consumable_.begin()->first < next;
+    };
+    while (next < after_all_keys) {
+      if (has_passed_file())
+        CREMA_CHECK(consume_files_before(next));
+      auto began = next;
+      auto outcome = walk(which, next, [&](std::string_view key, std::string_view value) {
+        next.assign(key).push_back('\0');
+        return put(which, key, value) && !has_passed_file();
+      });
+      CREMA_CHECK(failure_);
+      if (outcome.ok() && !has_passed_file())
+        break;
+      if (!outcome.ok() && !is_unreadable(outcome))
+        return fail(from_.path + ": cannot be read: " + outcome.ToString());
+      if (next != began) // Only an error that repeats itself counts.
+        continue;
+      if (which == cf_meta)
+        return fail(damage_error(from_.path, "the node's own records are unreadable: " + outcome.ToString()));
+      next = next_readable(which, began);
+      if (auto vnode = began.substr(0, vnode_prefix_bytes); ++ranges_by_vnode[vnode] > ranges_of_vnode_max)
+        next = std::max(next, prefix_end(vnode).value_or(after_all_keys));
+      lost.add(began, next);
+      has_new_losses_ = has_new_losses_ || which == cf_data;
+    }
+    return {};
+  }
+
+  /// A read opens every table file of level 0, and a blob file has keys from anywhere. These stay until the end.
+  result<void> plan_consumption(bool resumes) {
+    rocksdb::ColumnFamilyMetaData data;
+    from_.db->GetColumnFamilyMetaData(from_.families[cf_data], &data);
+    uint64_t freed = 0, ahead = 0; // A file of each level is half copied at any time.
+    for (const auto& level : data.levels) {
+      uint64_t largest = 0;
+      for (const auto& file : level.level > 0 ? level.files : std::vector<rocksdb::SstFileMetaData>{}) {
+        consumable_.emplace(file.largestkey, from_.path + file.name);
+        freed += file.size;
+        largest = std::max<uint64_t>(largest, file.size);
+      }
+      ahead += largest;
+    }
+    constexpr size_t memtables = 6; // The copy's write-ahead logs, and a flush.
+    auto all = bytes_in(from_.path);
+    auto needed = all - std::min(all, freed) + ahead + memtables * terms_.options.memtable_bytes;
+    if (!resumes && *terms_.room < needed)
+      return fail("the disk has " + std::to_string(*terms_.room >> 20) + " MB free, and the copy needs " +
+                  std::to_string((needed >> 20) + 1));
+    return {};
+  }
+
+  result<void> consume_files_before(const std::string& next) {
+    CREMA_CHECK(rescue_logged_keys());
+    CREMA_CHECK(write());
+    CREMA_CHECK(checked(to_.db->SyncWAL()));
+    std::string progress;
+    protocol::byte_writer out{progress};
+    out.bytes(next);
+    for (const auto* ranges : {&lost_.data, &lost_.log, &lost_.due_entries})
+      ranges->encode(out);
+    CREMA_CHECK(to_result(write_file_atomically(progress_path(to_.path), progress)));
+    for (auto x = consumable_.begin(); x != consumable_.end() && x->first < next; x = consumable_.erase(x)) {
+      std::error_code code;
+      std::filesystem::resize_file(x->second, 0, code); // RocksDB keeps it open, so removing it would free nothing.
+      if (code && code != std::errc::no_such_file_or_directory)
+        return fail(x->second + ": cannot be emptied: " + code.message());
+    }
+    return {};
+  }
+
+  result<std::string> load_progress() {
+    auto file = read_file(progress_path(to_.path));
+    CREMA_CHECK(to_result(file.what));
+    auto bytes = file.bytes.value_or("");
+    protocol::byte_reader in{bytes};
+    std::string next{in.bytes()};
+    lost_ = {key_ranges::decode(in), key_ranges::decode(in), key_ranges::decode(in)};
+    if (!in.finished())
+      return fail(damage_error(to_.path, "the progress of the copy does not decode"));
+    return next;
+  }
+
+  /// A recent write hides the older records of its key, so the key can be read although its range cannot. The logs
+  /// name these keys. Among them are the writes that no other replica has yet.
+  result<void> rescue_logged_keys() {
+    constexpr size_t keys_of_vnode_max = 1024; // Each splits a range, and the vnode's record lists the ranges.
+    auto& lost = lost_.data;
+    if (!std::exchange(has_new_losses_, false))
+      return {};
+    CREMA_CHECK(write());
+    std::map<vnode_id, std::deque<std::string>> wanted;
+    std::unique_ptr<rocksdb::Iterator> log{to_.db->NewIterator({}, to_.families[cf_log])};
+    for (log->SeekToFirst(); log->Valid(); log->Next()) {
+      auto vnode = parse_log_key(log->key().ToStringView()).value_or(log_entry_id{}).vnode;
+      for (auto& key : stored_keys_in(vnode, log->value().ToStringView()))
+        if (auto& keys = wanted[vnode]; lost.contains(key)) {
+          keys.push_back(std::move(key));
+          if (keys.size() > keys_of_vnode_max)
+            keys.pop_front();
+        }
+    }
+    if (!log->status().ok())
+      return fail(to_.path + ": cannot be read: " + log->status().ToString());
+    for (const auto& [vnode, keys] : wanted)
+      for (const auto& key : keys) {
+        std::string value;
+        auto found = watched([&] { return from_.db->Get({}, from_.families[cf_data], key, &value); });
+        if (found.ok())
+          put(cf_data, key, value);
+        if (found.ok() || found.IsNotFound())
+          lost.remove_key(key);
+      }
+    return failure_;
+  }
+
+  /// An entry is a key, or in a strong partition a list of records. The wrong reading only names a needless key.
+  static std::vector<std::string> stored_keys_in(vnode_id vnode, std::string_view entry) {
+    namespace strong = protocol::strong;
+    std::vector<std::string> keys;
+    if (entry.size() <= key_bytes_max)
+      keys.push_back(data_key(vnode, entry));
+    for (const auto& name : strong::decode_log_record(entry).value_or(strong::log_record{}).keys)
+      keys.push_back(strong::is_page_name(name)
+                         ? data_key(place_of_pages(vnode), name.substr(strong::page_prefix.size()))
+                         : data_key(vnode, name));
+    return keys;
+  }
+
+  /// Visits the entries from `first` on until `visit` returns false. It stops at the first error, like a
+  /// checked_iterator, but leaves the database open for further reads.
+  template <class Visit>
+  rocksdb::Status walk(column_family which, std::string first, Visit visit) {
+    rocksdb::Status fault;
+    std::unique_ptr<rocksdb::Iterator> it;
+    {
+      read_watch watch{fault, read_watch::call::new_iterator};
+      it.reset(from_.db->NewIterator({}, from_.families[which]));
+    }
+    auto step = [&](auto move) {
+      read_watch watch{fault, read_watch::call::iterator_step};
+      if (fault.ok())
+        move();
+      return fault.ok() && it->Valid();
+    };
+    for (auto is_valid = step([&] { it->Seek(first); });
+         is_valid && visit(it->key().ToStringView(), it->value().ToStringView());)
+      is_valid = step([&] { it->Next(); });
+    return fault.ok() ? it->status() : fault;
+  }
+
+  /// A key shortly behind the damage that a seek to `bad` meets. RocksDB does not tell the keys of a bad block, so ever
+  /// shorter prefixes are tried, and the last step is then halved.
+  std::string next_readable(column_family which, const std::string& bad) {
+    constexpr int halvings = 192;
+    auto is_readable = [&](const std::string& key) { return walk(which, key, [](auto, auto) { return false; }).ok(); };
+    auto low = bad, high = after_all_keys;
+    for (auto size = bad.size(); size > 0 && high == after_all_keys; --size)
+      if (auto key = prefix_end(bad.substr(0, size)); key && *key < high)
+        (is_readable(*key) ? high : low) = *key;
+    for (int i = 0; i < halvings; ++i) {
+      auto key = midpoint(low, high);
+      if (key <= low || high <= key)
+        break;
+      (is_readable(key) ? high : low) = key;
+    }
+    return high;
+  }
+
+  bool put(column_family which, std::string_view key, std::string_view value) {
+    constexpr size_t batch_bytes = 1 << 20;
+    if (failure_)
+      failure_ = checked(batch_.Put(to_.families[which], key, value));
+    if (failure_ && batch_.GetDataSize() >= batch_bytes)
+      failure_ = write();
+    return failure_.has_value();
+  }
+
+  result<void> write() {
+    if (!terms_.goes_on())
+      return fail("it was interrupted");
+    auto written = checked(to_.db->Write({}, &batch_));
+    batch_.Clear();
+    return written;
+  }
+
+  result<void> checked(const rocksdb::Status& s) const {
+    return s.ok() ? result<void>{} : fail(to_.path + ": cannot write: " + s.ToString());
+  }
+
+  database& from_;
+  database& to_;
+  const copy_terms& terms_;
+  database_losses lost_;
+  bool has_new_losses_ = false;
+  std::multimap<std::string, std::string> consumable_; // The paths of table files, by their last key.
+  rocksdb::WriteBatch batch_;
+  result<void> failure_;
+};
+
+result<sound_copy> copy_families(const std::string& from, const std::string& to, const copy_terms& terms) {
+  auto original = open_damaged_database(from, terms.options);
+  CREMA_CHECK(to_result(original.what));
+  auto copy = open_database(to, terms.options, true);
+  CREMA_CHECK(to_result(copy.what));
+  copier all{*original.opened, *copy.opened, terms};
+  CREMA_TRY(auto lost, all.run());
+  return sound_copy{std::move(lost), 0, original.opened->db->GetLatestSequenceNumber()};
+}
+
+} // namespace
+
+uint64_t bytes_in(const std::string& directory) {
+  uint64_t sum = 0;
+  std::error_code code, of_file;
+  for (std::filesystem::directory_iterator x{directory, code}, end; !code && x != end; x.increment(code))
+    if (auto size = x->file_size(of_file); !of_file)
+      sum += size;
+  return sum;
+}
+
+bool has_consumed_original(const std::string& copy) {
+  std::error_code code;
+  return std::filesystem::exists(progress_path(copy), code) || code;
+}
+
+status forget_original(const std::string& copy) {
+  std::error_code code;
+  std::filesystem::remove(progress_path(copy), code);
+  return code ? status{progress_path(copy) + ": cannot be removed: " + code.message()} : status{};
+}
+
+result<sound_copy> copy_sound_data(const std::string& from, const std::string& to, const copy_terms& terms) {
+  CREMA_TRY(auto made, copy_families(from, to, terms));
+  auto copy = open_rocksdb(to, terms.options, false);
+  CREMA_CHECK(to_result(copy.what));
+  CREMA_TRY(made.damaged_vnodes, note_losses(*copy.opened, made.lost));
+  return made;
+}
+
+} // namespace crema::storage

@@ -1,0 +1,201 @@
+#include "storage/sound_copy.hpp"
+
+#include "protocol/data/vnode_record.hpp"
+#include "storage/damage.hpp"
+#include "storage/keys.hpp"
+#include "storage/rocksdb_open.hpp"
+#include "tests/storage/store_contents.hpp"
+#include "tests/storage/temporary_directory.hpp"
+
+#include <filesystem>
+#include <fstream>
+#include <random>
+
+namespace crema::storage::testing::sound_copy_test {
+namespace {
+
+namespace fs = std::filesystem;
+constexpr uint16_t vnodes = 4;
+constexpr size_t keys = 300;
+
+std::string name(size_t i) { return "key " + std::to_string(1000 + i); }
+
+/// Four vnodes in table files and blob files, under a second layer of files that overwrites and deletes.
+class SoundCopy : public ::testing::Test {
+protected:
+  SoundCopy() {
+    for (size_t step : {1, 7})
+      change([&](write_batch& batch) {
+        for (uint16_t p = 0; p < vnodes; ++p) {
+          batch.save_record({1, p}, protocol::encode(protocol::vnode_record{}));
+          for (size_t i = 0; i < keys; i += step)
+            step > 1 && i % 2 == 0 ? erase(batch, {1, p}, name(i))
+                                   : put(batch, {1, p}, name(i), i % 100 == 1 ? 5000 : 100);
+        }
+      });
+    change([](write_batch&) {}); // A start moves the write-ahead log into table files.
+  }
+
+  void change(const std::function<void(write_batch&)>& fill) {
+    auto db = open_rocksdb(directory / "original", {}, true).opened;
+    auto batch = db->make_batch();
+    fill(*batch);
+    EXPECT_TRUE(db->write(*batch).ok() && db->sync().ok());
+  }
+
+  void put(write_batch& batch, vnode_id vnode, const std::string& key, size_t size) {
+    std::string value(size, '\0');
+    std::generate(value.begin(), value.end(), [this] { return static_cast<char>(random()); });
+    batch.replace(vnode, key, model[{vnode, key}] = lww(++time, value));
+  }
+
+  void erase(write_batch& batch, vnode_id vnode, const std::string& key) {
+    batch.erase(vnode, key);
+    model[{vnode, key}].clear();
+  }
+
+  std::vector<fs::path> files() const {
+    std::vector<fs::path> all;
+    for (const auto& entry : fs::directory_iterator{directory / "original"})
+      if (entry.path().extension() == ".sst" || entry.path().extension() == ".blob")
+        all.push_back(entry.path().filename());
+    return all;
+  }
+
+  result<sound_copy> copy_after(const std::function<void(const fs::path& db)>& harm) const {
+    fs::remove_all(directory / "db");
+    fs::remove_all(directory / "copy");
+    fs::copy(directory / "original", directory / "db");
+    harm(directory / "db");
+    return copy_sound_data(directory / "db", directory / "copy", terms);
+  }
+
+  static void flip(const fs::path& file, uint64_t at) {
+    std::fstream bytes{file, std::ios::in | std::ios::out | std::ios::binary};
+    auto old = bytes.seekg(static_cast<std::streamoff>(at)).get();
+    bytes.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(old ^ 0x40));
+  }
+
+  void flip_stored(const fs::path& db, const std::string& part) const {
+    for (const auto& file : files()) {
+      std::ifstream in{db / file, std::ios::binary};
+      if (auto at = std::string{std::istreambuf_iterator<char>{in}, {}}.find(part); at != std::string::npos)
+        return flip(db / file, at);
+    }
+    ADD_FAILURE() << "the bytes are in no file";
+  }
+
+  /// Expects that each key is right, or else absent and named as lost by its vnode. @returns the lost ones.
+  std::set<std::string> lost_keys() const {
+    auto copy = open_rocksdb(directory / "copy", {}, false).opened;
+    std::map<vnode_id, key_ranges> lost;
+    for (const auto& [id, bytes] : copy->load_records().records)
+      lost[id] = protocol::decode_vnode_record(bytes).value().losses.records;
+    std::set<std::string> names;
+    for (const auto& [at, object] : model) {
+      auto is_lost = lost[at.first].contains(protocol::point_of(protocol::key_tag, at.second));
+      EXPECT_TRUE(copy->get(at.first, at.second).object.value_or("") == (is_lost ? "" : object)) << at.second;
+      if (is_lost)
+        names.insert(std::to_string(at.first.partition) + at.second);
+    }
+    return names;
+  }
+
+  temporary_directory directory{in_memory()};
+  copy_terms terms;
+  std::mt19937 random{1};
+  uint64_t time = 0;
+  std::map<std::pair<vnode_id, std::string>, std::string> model;
+};
+
+} // namespace
+
+TEST_F(SoundCopy, ASoundDatabaseLosesNothing) {
+  auto made = copy_after([](const fs::path&) {});
+  ASSERT_TRUE(made) << made.error().text;
+  EXPECT_EQ(made->damaged_vnodes, 0U);
+  EXPECT_EQ(lost_keys().size(), 0U);
+}
+
+TEST_F(SoundCopy, ABadBlockCostsOnlyItsKeys) {
+  for (auto [key, lost_max] : {std::pair{name(150), 40U}, {name(101), 3U}}) { // The second one is in a blob file.
+    auto part = model[{{1, 2}, key}].substr(50, 30);
+    auto made = copy_after([&](const fs::path& db) { flip_stored(db, part); });
+    ASSERT_TRUE(made) << made.error().text;
+    EXPECT_EQ(made->damaged_vnodes, 1U);
+    auto lost = lost_keys();
+    EXPECT_EQ(lost.count("2" + key), 1U);
+    EXPECT_LE(lost.size(), lost_max);
+  }
+}
+
+TEST_F(SoundCopy, ALoggedWriteInTheRangeOfABadBlockIsKept) {
+  auto part = model[{{1, 2}, name(150)}].substr(50, 30);
+  change([this](write_batch& batch) {
+    put(batch, {1, 2}, name(150), 100);
+    batch.log({1, 2}, {7, 1}, name(150));
+  });
+  ASSERT_TRUE(copy_after([&](const fs::path& db) { flip_stored(db, part); }));
+  auto lost = lost_keys();
+  EXPECT_EQ(lost.count("2" + name(150)), 0U);
+  EXPECT_GT(lost.size(), 0U);
+}
+
+TEST_F(SoundCopy, AnyDamageLeavesRightKeysOrIsRefused) {
+  size_t copies = 0, refusals = 0;
+  for (const auto& file : files()) {
+    auto size = fs::file_size(directory / "original" / file);
+    for (auto at : {uint64_t{10}, random() % size, size - 5, size}) {
+      SCOPED_TRACE(file.string() + " at " + std::to_string(at));
+      auto made =
+          copy_after([&](const fs::path& db) { at == size ? void(fs::remove(db / file)) : flip(db / file, at); });
+      ++(made ? copies : refusals);
+      if (made)
+        lost_keys();
+      else
+        EXPECT_TRUE(is_damage(made.error().text)) << made.error().text;
+    }
+  }
+  EXPECT_GE(copies, 12U) << "two table files and a blob file hold the data";
+  EXPECT_GT(refusals, 0U) << "the files of the node's own records";
+}
+
+TEST_F(SoundCopy, WithoutRoomItConsumesTheOriginalAndSurvivesInterruptions) {
+  {
+    auto db = open_database(directory / "original", {}, false).opened;
+    ASSERT_TRUE(db->db->SetOptions(db->families[cf_data], {{"target_file_size_base", "10000"}}).ok());
+    ASSERT_TRUE(db->db->CompactRange({}, db->families[cf_data], nullptr, nullptr).ok());
+  }
+  auto part = model[{{1, 1}, name(150)}].substr(50, 30);
+  auto harm = [&](const fs::path& db) { flip_stored(db, part); };
+  terms.room = 0;
+  ASSERT_FALSE(copy_after(harm));
+  EXPECT_FALSE(has_consumed_original(directory / "copy"));
+
+  terms.room = UINT64_MAX;
+  size_t steps = 0, interruptions = 0;
+  terms.goes_on = [&steps] { return ++steps % 4 != 0; };
+  for (auto made = copy_after(harm); !made; made = copy_sound_data(directory / "db", directory / "copy", terms))
+    ASSERT_LT(++interruptions, 20U) << made.error().text;
+  EXPECT_GE(interruptions, 2U);
+  EXPECT_LT(bytes_in(directory / "db") + 100'000, bytes_in(directory / "original"));
+  auto lost = lost_keys();
+  EXPECT_EQ(lost.count("1" + name(150)), 1U);
+  EXPECT_LE(lost.size(), 40U);
+}
+
+TEST_F(SoundCopy, AVnodeLearnsWhereItsLogResumes) {
+  change([this](write_batch& batch) {
+    for (uint64_t i = 1; i <= 3000; ++i)
+      batch.log({1, 1}, {7, i}, i == 1500 ? model[{{1, 0}, name(5)}].substr(60) + "logged" : std::to_string(random()));
+  });
+  change([](write_batch&) {});
+  ASSERT_TRUE(copy_after([this](const fs::path& db) { flip_stored(db, "logged"); }));
+  auto records = open_rocksdb(directory / "copy", {}, false).opened->load_records().records;
+  auto resumes = protocol::decode_vnode_record(records.at(1).second).value().losses.log_resumes.value_or(dot{});
+  EXPECT_GT(resumes.counter, 1500U);
+  EXPECT_LT(resumes.counter, 1900U);
+  EXPECT_EQ(lost_keys().size(), 0U);
+}
+
+} // namespace crema::storage::testing::sound_copy_test
