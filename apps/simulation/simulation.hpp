@@ -29,6 +29,7 @@ enum class fault_kind : uint8_t {
   outage,     ///< All nodes stop, and come back on copied disks or with wrong clocks; a failover goes wrong.
   space,      ///< Disks reach their reserve or use it up, and are freed again.
   holdup,     ///< One kind of message is late, and nodes crash when it is sent.
+  blocks,     ///< Nodes lose ranges of records, of which another disk has a copy.
 };
 
 struct run_options {

@@ -123,9 +123,15 @@ private:
 } // namespace
 
 void check_store(const evidence& e, const model& m, size_t node, const storage::store& store, findings& out) {
+  auto records = records_of(store);
   for (const auto& [vnode, place, clock] : synced_vnodes(e, store)) {
     std::set<std::string> expected;
+    const auto& lost = records[vnode].losses.records;
+    auto lacks_rows = !lost.common_with(protocol::all_points(protocol::page_tag)).empty(); // Until its next start.
     for (const auto* k : m.keys_of(vnode)) {
+      expected.insert(k->key);
+      if (lacks_rows || lost.contains(protocol::point_of(protocol::key_tag, k->key)))
+        continue;
       key_check check{e, *k, clock, node, out};
       auto stored = stored_object(store, place, k->key);
       if (e.bucket(vnode.bucket).conflict == conflict_rule::lww)
@@ -134,7 +140,6 @@ void check_store(const evidence& e, const model& m, size_t node, const storage::
         check.check_crdt(stored);
       else
         check.check_siblings(stored);
-      expected.insert(k->key);
     }
     auto scanned = store.scan(place, {}, [&, id = vnode](std::string_view key, std::string_view) {
       if (expected.count(std::string{key}) == 0)
@@ -211,7 +216,8 @@ void check_vnodes(const evidence& e, size_t node, const storage::store& store, f
   for (const auto& [vnode, record] : records_of(store)) {
     if (record.role == protocol::vnode_role::temporary)
       left(vnode, "a temporary vnode");
-    if (record.role == protocol::vnode_role::owner && record.state != protocol::vnode_state::complete)
+    if (record.role == protocol::vnode_role::owner &&
+        (record.state != protocol::vnode_state::complete || !record.losses.empty()))
       left(vnode, "the vnode is not complete");
     size_t copied = 0;
     auto unused = other_place(record.place_of(vnode));

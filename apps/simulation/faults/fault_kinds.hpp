@@ -137,6 +137,7 @@ std::unique_ptr<fault> make_topology_fault(fault_scene& scene);
 std::unique_ptr<fault> make_outage_fault(fault_scene& scene);
 std::unique_ptr<fault> make_space_fault(fault_scene& scene);
 std::unique_ptr<fault> make_holdup_fault(fault_scene& scene);
+std::unique_ptr<fault> make_block_fault(fault_scene& scene);
 /// The operator who shards the split bucket. @param kinds the faults that it may aim at the job.
 std::unique_ptr<fault> make_sharding_operator(fault_scene& scene, std::set<fault_kind> kinds, sim_time run_time);
 

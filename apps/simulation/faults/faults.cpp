@@ -167,6 +167,7 @@ constexpr kind_entry kinds[] = {
     {fault_kind::outage, "outage", make_outage_fault},
     {fault_kind::space, "space", make_space_fault},
     {fault_kind::holdup, "holdup", make_holdup_fault},
+    {fault_kind::blocks, "blocks", make_block_fault},
 };
 
 const kind_entry& entry_of(fault_kind kind) {

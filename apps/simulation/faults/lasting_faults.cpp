@@ -1,5 +1,6 @@
 #include "apps/simulation/faults/lasting_faults.hpp"
 
+#include "apps/simulation/faults/bad_blocks.hpp"
 #include "apps/simulation/faults/slow_node.hpp"
 #include "apps/simulation/sites/site_settings.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -83,6 +84,21 @@ std::string lost_disk(scene& s) {
   return s.name(*node) + " starts with an empty disk";
 }
 
+/// Up to three nodes lose records that an able node has. No further event follows during the repair, because it could
+/// take that last copy.
+std::string bad_blocks(scene& s) {
+  auto is_safe = [all = s.facts()](size_t n) { return all[n].is_able && !all[n].has_new_disk; };
+  std::string words;
+  for (auto left = s.random.between(1, 3); left > 0; --left)
+    if (auto node = s.any_of([&](size_t n) { return is_safe(n) && s.w.running(n) && !s.troubles[n].is_full; })) {
+      s.w.crash_process(*node);
+      spoil_blocks(s.w, *node, s.random, {false, false, is_safe});
+      words += (words.empty() ? "bad blocks restart " : " and ") + s.name(*node);
+    }
+  s.set_return_time(std::chrono::seconds{15});
+  return words;
+}
+
 /// The newcomer prefers the zone of a node that is away.
 std::string join(scene& s) {
   auto beside = any_away(s);
@@ -136,6 +152,7 @@ constexpr event_kind event_kinds[] = {
     {slow_node, 3},     // Its links or its process are slow.
     {full_disk, 2},     // Full or exhausted.
     {lost_disk, 2},     // The node starts again at once.
+    {bad_blocks, 3},    // The nodes go on with their sound data.
     {join, 2},          // By an operator, or by itself under `crema serve`.
     {departure, 2},     // Leave, remove or replace.
     {bucket_change, 1}, // Another N.

@@ -29,6 +29,7 @@ public:
   std::string strike();
   /// The time after the last event until the cluster can rely on a node that has become well.
   sim_time return_time() const { return return_time_; }
+  void set_return_time(sim_time time) { return_time_ = time; }
   void cure(size_t node);
   /// Starts the members that should run, as a supervisor does, and switches off those that have left.
   void supervise();

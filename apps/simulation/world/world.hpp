@@ -111,6 +111,8 @@ public:
   /// The newest version of messages that the node speaks.
   uint16_t message_version(size_t node) const;
   bool mixes_versions() const;
+  /// True if a node may speak an older version at some start, also if it is only a recent one.
+  bool may_lack_newest_version() const;
   /// Is the process running (it may be paused)?
   bool running(size_t node) const;
   /// Hands a request to one of the node's coordinators; `done` is called with its reply. Never called if the node dies
