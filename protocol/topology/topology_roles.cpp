@@ -149,6 +149,8 @@ void drop_roles(ring& next, node_id node) {
     auto before = x;
     if (x.in_sync.count(node) == 0)
       continue;
+    if (x.unsure() && x.term == x.since) // It was named only to search, so it had no last copy, and searches again.
+      x.term = 0;
     if (x.primary == node)
       x.deposed.insert(node);
     if (x.in_sync.size() > 1) {

@@ -54,6 +54,19 @@ TEST(TopologyRoles, ABucketInOnePartitionHasOnePrimary) {
   EXPECT_EQ(deal_roles(x)->roles.size(), 1U);
 }
 
+TEST(TopologyRoles, ANodeThatWasNamedOnlyToSearchLosesNoLastCopyWithItsDisk) {
+  auto x = *deal_roles(three());
+  for (auto& [vnode, roles] : x.roles)
+    roles.in_sync = {roles.primary = c};
+  x.members[2].state = member_state::gone;
+  x = *deal_roles(x);
+  auto searcher = x.roles.begin()->second.primary;
+  x.members[to_index(searcher)].named = ++x.epoch;
+  drop_roles(x, searcher);
+  EXPECT_TRUE(x.roles.begin()->second.unsure());
+  EXPECT_FALSE(lost_last_copy(x, 1));
+}
+
 TEST(TopologyRoles, WhoLostItsDiskIsNotInSyncUnlessItWasTheOnlyOne) {
   auto x = *deal_roles(three());
   drop_roles(x, a);
