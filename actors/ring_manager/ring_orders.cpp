@@ -21,11 +21,12 @@ namespace {
 /// From the last survey, without the members that have gone down since. A damaged member confirms no copy.
 protocol::member_doubts doubts_of(const ring_manager_state& st) {
   std::map<node_id, const protocol::size_report*> reports;
-  auto damaged = st.env->shared->condition.damaged_members();
   for (const auto& [index, report] : st.sizes->reports())
-    if (node_id node{index}; (node == st.env->self || st.peers.count(node) > 0) && damaged.count(node) == 0)
+    if (node_id node{index}; node == st.env->self || st.peers.count(node) > 0)
       reports[node] = &report;
-  return protocol::doubts_about(st.ring(), st.state, reports);
+  auto doubts = protocol::doubts_about(st.ring(), st.state, reports);
+  doubts.silent.merge(st.env->shared->condition.damaged_members());
+  return doubts;
 }
 
 protocol::planning given(const ring_manager_state& st) {
