@@ -291,6 +291,7 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
     std::tie(copy.self_contained, copy.had_doubts) = std::tie(at.self_contained, at.had_doubts);
   copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
+  copy.forgotten = std::move(at.forgotten);
   at = std::move(copy);
   vnodes_.save_record(at);
   ++filled_;

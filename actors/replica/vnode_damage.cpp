@@ -4,6 +4,8 @@
 #include "storage/keys.hpp"
 #include "storage/losses.hpp"
 
+#include <fmt/format.h>
+
 namespace crema {
 
 using protocol::dot_clock;
@@ -91,11 +93,26 @@ result<bool> vnode_table::forget_lost_writes(held_vnode& at, const dot_clock& ke
     return false;
   auto clock = at.node.clock();
   clock.subtract(lost);
+  at.forgotten.join(lost);
   at.node = protocol::vnode{at.node.id(), at.node.rule(), self_, std::move(clock), at.node.counter()};
   for (const auto& range : lost.ranges())
     commit_.batch().trim_log(at.node.id(), range);
   commit_.batch().save_clock(at.node.id(), at.node.clock());
   return true;
+}
+
+/// Nothing tells whether these writes were acknowledged, and no copy is left to wait for.
+void vnode_table::report_lost_writes(held_vnode& at) const {
+  auto lost = std::exchange(at.forgotten, {});
+  lost.subtract(at.node.clock());
+  if (lost.empty())
+    return;
+  auto text =
+      fmt::format("{} has lost {} writes in partition {} of bucket {} to damage, and no replica has brought them "
+                  "back. They may have been acknowledged. Their keys now have older values or none",
+                  env_->name, lost.size(), at.id.partition, ring_->find_bucket(at.id.bucket)->name);
+  env_->log->error("{}", text);
+  env_->record({protocol::event_kind::repair, std::move(text)});
 }
 
 } // namespace crema

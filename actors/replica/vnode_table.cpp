@@ -88,6 +88,7 @@ void vnode_table::complete(held_vnode& at, uint64_t epoch) {
   at.state = vnode_state::complete;
   at.epoch = epoch;
   at.changed = true;
+  report_lost_writes(at);
   save_record(at);
 }
 

@@ -91,6 +91,7 @@ private:
   void take_losses(held_vnode& at, const protocol::vnode_losses& losses);
   void lose_large_keys(held_vnode& at);
   void keep_sound_hints(held_vnode& at);
+  void report_lost_writes(held_vnode& at) const;
 
   env_ptr env_;
   group_commit& commit_;

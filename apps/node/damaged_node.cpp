@@ -116,8 +116,11 @@ private:
       self_.log->warn("the damage has touched {} vnodes, which get what they lack from other replicas", *damaged);
     } else {
       constexpr uint64_t more_room = 16 << 20;
-      self_.log->error("the sound data cannot be copied: {}", storage::without_advice(damaged.error().text));
-      copies_above_ = storage::is_damage(damaged.error().text) ? UINT64_MAX : files.free_bytes + more_room;
+      auto failure = "its sound data cannot be copied: " + storage::without_advice(damaged.error().text);
+      self_.log->error("{}", failure);
+      auto is_final = storage::is_damage(damaged.error().text);
+      copies_above_ = is_final ? UINT64_MAX : files.free_bytes + more_room;
+      curable_failure_ = is_final ? "" : failure;
     }
     return damaged.has_value();
   }
@@ -143,6 +146,8 @@ private:
     auto decision = protocol::decide_repair(facts);
     if (decision.what == repair_kind::wait && facts.answers.empty() && !refusal.empty())
       decision.obstacle = refusal;
+    if (decision.what == repair_kind::wait && !curable_failure_.empty())
+      decision.obstacle = curable_failure_ + ". It cannot start empty either, because " + decision.obstacle;
     return decision;
   }
 
@@ -206,6 +211,7 @@ private:
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   std::optional<storage::read_files> files_; // Only after an error of a read.
   uint64_t copies_above_ = 0;                // The free bytes from which a copy that has failed is tried again.
+  std::string curable_failure_;              // Of that copy.
   bool is_stopped_ = false;
 };
 
@@ -255,7 +261,8 @@ std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_
   }
   if (damaged.size() > named_max)
     names.push_back(fmt::format("{} more", damaged.size() - named_max));
-  return fmt::format("it has lost keys of {}, and waits for another replica to bring them back ({})",
+  return fmt::format("it has lost keys of {}, and waits for another replica to bring them back. If none has them, "
+                     "restore its directory or salvage its data ({})",
                      fmt::join(names, ", "), damage_guide);
 }
 

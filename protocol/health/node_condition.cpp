@@ -102,12 +102,19 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
 }
 
 /// Members do not tell which of their partitions lack keys, so this may also name one that is served.
+bool depends_on_damaged_nodes(const ring& ring, const bucket& bucket, const node_facts& facts) {
+  return !facts.damaged.empty() && std::any_of(ring.roles.begin(), ring.roles.end(), [&](const auto& x) {
+    const auto& in_sync = x.second.in_sync;
+    return x.first.bucket == bucket.id &&
+           std::includes(facts.damaged.begin(), facts.damaged.end(), in_sync.begin(), in_sync.end());
+  });
+}
+
 std::string outage_by_damage(const ring& ring, const node_facts& facts) {
-  if (!facts.damaged.empty())
-    for (const auto& [vnode, roles] : ring.roles)
-      if (std::includes(facts.damaged.begin(), facts.damaged.end(), roles.in_sync.begin(), roles.in_sync.end()))
-        return "bucket " + ring.find_bucket(vnode.bucket)->name +
-               " has a partition whose replicas in sync are all on damaged nodes: see `crema ctl status`";
+  for (const auto& b : ring.buckets)
+    if (depends_on_damaged_nodes(ring, b, facts))
+      return "bucket " + b.name +
+             " has a partition whose replicas in sync are all on damaged nodes: see `crema ctl status`";
   return {};
 }
 
@@ -142,6 +149,8 @@ std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_fa
   if (!facts.avoided_by.empty())
     return cure_of_slow_node;
   auto cure = cure_of(ring, bucket, condition_of(ring, bucket, is_one_of(facts.up)));
+  if (!cure.empty() && depends_on_damaged_nodes(ring, bucket, facts))
+    cure = "the keys that its replicas in sync have lost to damage (see incidents); " + cure;
   auto able = facts.able(ring);
   if (auto found = condition_of(ring, bucket, is_one_of(able)); found.without_quorum.empty() && found.read_only.empty())
     return cure;

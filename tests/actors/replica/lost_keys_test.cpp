@@ -191,6 +191,19 @@ TEST_P(LostLeaderlessKeys, ALostWriteIsFetchedFromItsOtherHolder) {
   EXPECT_EQ(read(2, key(keys)), "error") << "only the dead node has the acknowledged write";
   start({1});
   expect_whole({0, 1, 2}, keys + 1);
+  EXPECT_EQ(c.log.str().find("no replica has brought them back"), std::string::npos);
+}
+
+TEST_P(LostLeaderlessKeys, AWriteThatAllItsHoldersHaveLostIsReported) {
+  c.kill(2);
+  c.run_for(3s);
+  EXPECT_TRUE(write(0, key(keys)));
+  c.run_for(1s);
+  lose(0, keys, keys + 1);
+  lose(1, keys, keys + 1);
+  start({0, 1, 2});
+  expect_whole({0, 1, 2});
+  EXPECT_NE(c.log.str().find("has lost 1 writes in partition"), std::string::npos) << c.log.str();
 }
 
 INSTANTIATE_TEST_SUITE_P(BothRules, LostLeaderlessKeys, testing::Values(registers, carts));

@@ -55,6 +55,15 @@ TEST_F(NodeCondition, AnUnfitNodeKeepsItsRoleUntilItStepsAside) {
   EXPECT_EQ(now().standing, node_standing::absent);
 }
 
+TEST_F(NodeCondition, DamageIsNamedIfNoOtherReplicaIsInSync) {
+  auto& roles = cluster.roles.begin()->second;
+  roles.in_sync = {roles.primary};
+  EXPECT_EQ(cure_of_bucket(cluster, cluster.buckets[1], facts), "owners to catch up");
+  facts.damaged = {roles.primary};
+  EXPECT_NE(cure_of_bucket(cluster, cluster.buckets[1], facts).find("lost to damage"), std::string::npos);
+  EXPECT_NE(now().why_not_healthy().find("damage"), std::string::npos);
+}
+
 TEST_F(NodeCondition, DrainedPeersCannotTakeClients) {
   facts.drained = {b, c};
   EXPECT_FALSE(now().others_serve);
