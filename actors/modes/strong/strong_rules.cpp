@@ -50,6 +50,7 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   settings.partition = id.partition;
   settings.partitions = bucket.partition_count(context_.ring().partitions());
   settings.copy_bytes_per_s = uint64_t{config.sync.mb_per_s_max} << 20;
+  settings.is_salvaged = config.storage.on_damage == config::on_damage::salvage;
   settings.replies_kept =
       (primary_timeout(config) + late_after(config) + protocol::strong::waiting_requests::wait_max()) * 5 / 4;
   settings.run_script = [this](const auto& args, auto& keys) { return requests_.run_script(args, keys); };

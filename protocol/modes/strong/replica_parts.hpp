@@ -60,6 +60,7 @@ struct partition_settings {
   partition_id partition = 0;
   uint32_t partitions = 1;                        ///< Of a sharded bucket.
   uint64_t copy_bytes_per_s = uint64_t{32} << 20; ///< The rate of a sharding job's scan.
+  bool is_salvaged = false;                       ///< An operator has given up the records that this replica lacks.
   partition_budget budget{};                      ///< May change between any two calls.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::microseconds replies_kept{std::chrono::seconds{20}};

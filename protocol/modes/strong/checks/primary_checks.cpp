@@ -163,15 +163,19 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
     successors_ = verdict.sound;
     replica_.tally.damage = finding + "; it differs from a sound replica, hands over, and takes a new copy";
   } else if (logged && !(own == *logged)) {
-    auto is_confirmed = is_endorsed_ || (verdict.sound.size() > 1 && are_all_heard(verdict.sound));
+    auto has_witness = verdict.sound.size() > 1;
+    auto is_confirmed =
+        is_endorsed_ || ((has_witness || replica_.settings.is_salvaged) && are_all_heard(verdict.sound));
     if (is_confirmed && verdict.sound.count(replica_.self) > 0) {
       correct_counts(*logged);
       is_short = false;
-      replica_.tally.damage = finding + "; the other replicas confirm its data, so the counts are corrected";
+      replica_.tally.damage =
+          finding + (is_endorsed_ || has_witness ? "; the other replicas confirm its data" : "; its data is salvaged") +
+          ", so the counts are corrected";
     } else {
       found_.undecided = true;
       replica_.tally.damage = finding + "; too few replicas can be compared to tell which is right" +
-                              (is_short ? ", so no copy is made of it" : "");
+                              (is_short ? ", so no copy is made of it unless its data is salvaged" : "");
     }
   }
   if (verdict.damaged.empty() ? is_short : replica_.is_damaged)

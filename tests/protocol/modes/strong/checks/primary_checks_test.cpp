@@ -123,6 +123,20 @@ TEST(CheckedCopy, AShortPrimaryThatIsAloneKeepsItsDataAndStopsSendingIt) {
   EXPECT_EQ(x.ask({"GET", "k8"}), "v");
 }
 
+TEST(CheckedCopy, ASalvagedPrimaryIsCopiedOnceNoOwnerIsAway) {
+  filled x{{b, c}};
+  x.lose(a, x.keys_of(a).begin()->first);
+  auto records = x.keys_of(a);
+  x[a].settings().is_salvaged = true;
+  x.down = {c};
+  x.name(a, {a});
+  x.wait();
+  EXPECT_EQ(x.wanted_in_sync(), nodes{a});
+  x.bring_back({a});
+  x.settle();
+  x.expect_all_hold(records);
+}
+
 TEST(CheckedCopy, WrongCountsDoNotKeepANewOwnerOut) {
   filled x{{c}};
   x[a].leading()->correct_counts({5, 0, 500});
