@@ -8,6 +8,7 @@
 #include "protocol/topology/topology_copies.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 namespace crema::protocol {
 
@@ -56,9 +57,15 @@ private:
       auto roles = now_.roles.find({b.id, partition});
       if (roles == now_.roles.end())
         return {};
-      if (!roles->second.unsure())
-        return {roles->second.in_sync, roles->second.in_sync.size()};
-      auto holders = now_.holders_of(partition, b); // Any one of them may have the longest log.
+      auto holders = now_.holders_of(partition, b);
+      if (auto nodes = roles->second.in_sync; !roles->second.unsure()) {
+        // Damage may have taken keys from all of them, which an outdated replica still has.
+        if (std::none_of(nodes.begin(), nodes.end(), [&](node_id x) { return confirms(x, b, partition); }))
+          std::copy_if(holders.begin(), holders.end(), std::inserter(nodes, nodes.end()),
+                       [this](node_id x) { return is_gone(x); });
+        return {nodes, nodes.size()};
+      }
+      // Any holder may have the longest log.
       holders.push_back(roles->second.primary);
       return {{holders.begin(), holders.end()}, 1};
     }
@@ -116,7 +123,8 @@ private:
       warn(b, by_gone, who_is_gone(b) + ": acknowledged writes that only they had are lost");
     if (!by_doubt.empty())
       warn(b, by_doubt,
-           "acknowledged writes may be lost, because members that are down, being refilled or not upgraded cannot "
+           "acknowledged writes may be lost, because members that are down, damaged, being refilled or not upgraded "
+           "cannot "
            "confirm their copies (" +
                joined(doubted, ", ", [this](node_id x) { return now_.find(x)->name; }) + ")");
     if (!loses_any && by_gone.empty() && by_doubt.empty())

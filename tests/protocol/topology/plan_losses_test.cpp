@@ -68,6 +68,10 @@ TEST_F(PlanLosses, AStrongPartitionNeedsOneConfirmedReplicaInSync) {
   doubts.silent = {b};
   EXPECT_TRUE(risks({a}));
   EXPECT_FALSE(risks({c}));
+  doubts.silent = {a, b};
+  EXPECT_TRUE(risks({c})) << "it may have the keys that both have lost";
+  EXPECT_FALSE(risks({d}));
+  doubts.silent = {b};
   now.roles[only].deposed = {a};
   EXPECT_TRUE(risks({c})) << "its log may be the longest";
 }
