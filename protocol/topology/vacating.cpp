@@ -56,7 +56,7 @@ struct vacating_attempt {
   std::string obstacle{};                 ///< Empty: there is none.
   std::optional<topology_step> step{};    ///< None if it would change nothing.
   std::map<node_id, std::string> stuck{}; ///< As in vnode_moves.
-  bool relieves = false;                  ///< A vacated member loses a copy.
+  size_t stuck_copies = 0;                ///< Those that stay with absent members.
 };
 
 class vacating_planner {
@@ -76,7 +76,7 @@ public:
     if (!returned_.empty())
       give_shares();
     if (!out_.step && !returned_.empty() && out_.is_blocked)
-      if (auto helped = attempt({}, returned_); helped.relieves)
+      if (auto helped = attempt({}, returned_); helped.step && helped.stuck_copies < due.stuck_copies)
         out_.step = std::move(helped.step);
     return std::move(out_);
   }
@@ -184,7 +184,9 @@ private:
     auto table = fill_vacant_places(after, given.room, facts_.plan.bytes);
     auto moves = choose_moves(after, table, std::move(given), facts_.plan.bytes);
     result.obstacle = obstacle_in_moves(absent, table, moves);
-    result.relieves = !moves.relieved.empty();
+    for (const auto& [vnode, row] : moves.kept)
+      result.stuck_copies +=
+          static_cast<size_t>(std::count_if(row.begin(), row.end(), [this](node_id x) { return is_absent(x); }));
     result.stuck = std::move(moves.stuck);
     if (!result.obstacle.empty() || (absent.empty() && moves.kept == (now_.joint() ? now_.kept_beside : now_.kept)))
       return result;

@@ -324,6 +324,21 @@ TEST(Vacating, LetsAReturnedMemberTakeTheCopiesThatCouldNotMove) {
   EXPECT_EQ(c.live_copies(1), 4U);
 }
 
+TEST(Vacating, LetsAReturnedMemberWaitForAShareIfItCannotRelieveAnother) {
+  cluster c{5};
+  c.add("everywhere", {5, 3, 3});
+  c.vacate(4);
+  c.down.insert(3);
+  ASSERT_TRUE(c.pass(7));
+  c.down = {3};
+  EXPECT_FALSE(c.pass(9));
+  EXPECT_TRUE(c.now.is_vacated(node_id{4}));
+  c.finish();
+  ASSERT_TRUE(c.pass(9)) << c.note(4);
+  c.finish();
+  EXPECT_FALSE(c.owned(0, 4).empty());
+}
+
 TEST(Vacating, KeepsNoRowsAndGivesNoEarlyVoteBesideAnOlderRelease) {
   cluster mixed{5}, plain{5};
   mixed.facts.too_old_for_parts = plain.facts.too_old_for_parts = "n1 is too old";
