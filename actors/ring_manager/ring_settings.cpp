@@ -20,6 +20,12 @@ void for_each_record(Visit visit) {
   visit(first_with_partial_vacating, "members-with-partial-vacating");
 }
 
+/// Such a member is like a node that has yet to join: it has no vote, and is refused if it cannot read the ring.
+bool is_unseen_newcomer(const ring_manager_state& st, const protocol::member& m) {
+  return m.state == protocol::member_state::joining && m.id != st.env->self && st.peers.count(m.id) == 0 &&
+         st.upgraded.begin()->second.count(m.id) == 0;
+}
+
 /// The members that are not known to speak this version.
 std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t version) {
   // All members could read such a ring. A node that has joined later may never meet the vacated ones.
@@ -28,7 +34,7 @@ std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t versi
     return {};
   std::vector<node_id> behind;
   for (const auto& m : st.ring().members)
-    if (m.state != protocol::member_state::gone &&
+    if (m.state != protocol::member_state::gone && !is_unseen_newcomer(st, m) &&
         (m.id == st.env->self ? st.env->speaks.newest < version : st.upgraded.at(version).count(m.id) == 0))
       behind.push_back(m.id);
   return behind;
