@@ -1,6 +1,8 @@
 #include "storage/losses.hpp"
 
 #include "protocol/data/vnode_record.hpp"
+#include "protocol/modes/strong/log/log_message.hpp"
+#include "protocol/modes/strong/records.hpp"
 #include "storage/keys.hpp"
 
 #include <map>
@@ -47,6 +49,18 @@ key_ranges lost_points(const key_ranges& lost, vnode_id place, char tag) {
                end == vnode_end(place) ? protocol::all_points(tag).begin()->second
                                        : protocol::point_of(tag, end.substr(vnode_prefix_bytes)));
   return points;
+}
+
+/// An entry is a key, or in a strong partition a list of records. The wrong reading only names a needless key.
+std::vector<std::string> keys_named_in(vnode_id place, std::string_view entry) {
+  namespace strong = protocol::strong;
+  std::vector<std::string> keys;
+  if (entry.size() <= key_bytes_max)
+    keys.push_back(data_key(place, entry));
+  for (const auto& name : strong::decode_log_record(entry).value_or(strong::log_record{}).keys)
+    keys.push_back(strong::is_page_name(name) ? data_key(place_of_pages(place), name.substr(strong::page_prefix.size()))
+                                              : data_key(place, name));
+  return keys;
 }
 
 result<size_t> note_losses(store& in, const database_losses& lost) {

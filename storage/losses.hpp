@@ -17,6 +17,9 @@ struct database_losses {
 /// The part of `lost` that lies in a place, as points with this tag (protocol/data/vnode_losses.hpp).
 key_ranges lost_points(const key_ranges& lost, vnode_id place, char tag);
 
+/// The stored keys that a log entry of this place may name.
+std::vector<std::string> keys_named_in(vnode_id place, std::string_view entry);
+
 /// Adds the losses to the records of the vnodes that they touch, on disk. @returns the number of those vnodes.
 result<size_t> note_losses(store& in, const database_losses& lost);
 

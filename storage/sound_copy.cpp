@@ -1,7 +1,5 @@
 #include "storage/sound_copy.hpp"
 
-#include "protocol/modes/strong/log/log_message.hpp"
-#include "protocol/modes/strong/records.hpp"
 #include "storage/damage.hpp"
 #include "storage/files.hpp"
 #include "storage/keys.hpp"
@@ -165,7 +163,7 @@ private:
     std::unique_ptr<rocksdb::Iterator> log{to_.db->NewIterator({}, to_.families[cf_log])};
     for (log->SeekToFirst(); log->Valid(); log->Next()) {
       auto vnode = parse_log_key(log->key().ToStringView()).value_or(log_entry_id{}).vnode;
-      for (auto& key : stored_keys_in(vnode, log->value().ToStringView()))
+      for (auto& key : keys_named_in(vnode, log->value().ToStringView()))
         if (auto& keys = wanted[vnode]; lost.contains(key)) {
           keys.push_back(std::move(key));
           if (keys.size() > keys_of_vnode_max)
@@ -184,19 +182,6 @@ private:
           lost.remove_key(key);
       }
     return failure_;
-  }
-
-  /// An entry is a key, or in a strong partition a list of records. The wrong reading only names a needless key.
-  static std::vector<std::string> stored_keys_in(vnode_id vnode, std::string_view entry) {
-    namespace strong = protocol::strong;
-    std::vector<std::string> keys;
-    if (entry.size() <= key_bytes_max)
-      keys.push_back(data_key(vnode, entry));
-    for (const auto& name : strong::decode_log_record(entry).value_or(strong::log_record{}).keys)
-      keys.push_back(strong::is_page_name(name)
-                         ? data_key(place_of_pages(vnode), name.substr(strong::page_prefix.size()))
-                         : data_key(vnode, name));
-    return keys;
   }
 
   /// Visits the entries from `first` on until `visit` returns false. It stops at the first error, like a

@@ -59,10 +59,11 @@ IMPURE_HEADERS = {
 # What serves one mode of buckets is its own affair: only the factory knows which there are.
 MODE_FOLDER = re.compile(r"(?:protocol|actors)/modes/(\w+)/")
 MODE_NAMED = re.compile(r"\bbucket_mode::(?!bucket_mode\b)\w+")
-# What the ring, links and clients have to know of a mode: words, no decisions.
+# What the ring, links, store and clients have to know of a mode: words, no decisions.
 MODE_WORDS = {f"protocol/modes/strong/{name}.hpp" for name in (
     "blocking/awaited_notes", "blocking/blocked_clients", "leases", "log/log_message", "primary/internal_commands",
-    "primary/queued_commands", "request", "roles", "script_digests", "transactions/hot_keys", "transactions/transaction_message")}
+    "primary/queued_commands", "records", "request", "roles", "script_digests", "transactions/hot_keys",
+    "transactions/transaction_message")}
 MODE_WORDS |= {f"protocol/modes/causal/{name}.hpp" for name in ("listed_keys", "session")}
 BUILDS_ON = {"causal": "eventual"}
 MODES_KNOWN_TO = {"actors/modes/factory.cpp", "protocol/ring/bucket.hpp", "protocol/ring/bucket.cpp"}

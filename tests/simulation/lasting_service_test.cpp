@@ -12,7 +12,8 @@ situation with_zones(std::string_view zones, bucket_mode mode = bucket_mode::eve
   situation s;
   for (auto zone : zones)
     s.nodes.push_back({standing::member, {zone}});
-  s.partitions.push_back({"p", mode, false, {{{0, 1, 2}, mode == bucket_mode::strong ? 1U : 2U, 2}}});
+  s.partitions.push_back(
+      {"p", mode == bucket_mode::strong, false, {{{0, 1, 2}, mode == bucket_mode::strong ? 1U : 2U, 2}}});
   return s;
 }
 

@@ -47,7 +47,7 @@ public:
   }
 
 private:
-  bool is_strong() const { return partition_.mode == protocol::bucket_mode::strong; }
+  bool is_strong() const { return partition_.has_primary; }
   bool is_able(size_t n) const { return s_.nodes[n].is_able; }
   bool has_room(size_t n) const { return s_.nodes[n].has_room; }
   bool is_harmed(size_t n) const { return partition_.harmed.count(n) > 0; }

@@ -31,7 +31,7 @@ struct replica_set {
 
 struct partition_facts {
   std::string name;
-  protocol::bucket_mode mode = protocol::bucket_mode::eventual;
+  bool has_primary = false;
   bool is_per_zone = false;      ///< The bucket has n_per_zone.
   std::vector<replica_set> sets; ///< The owners. While the partition moves, also the next or the former ones.
   std::set<size_t> harmed{};     ///< A fault has taken acknowledged writes from the disks of these nodes.

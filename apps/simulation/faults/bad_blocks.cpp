@@ -2,8 +2,6 @@
 
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "apps/simulation/faults/fault_kinds.hpp"
-#include "protocol/modes/strong/log/log_message.hpp"
-#include "protocol/modes/strong/records.hpp"
 #include "storage/keys.hpp"
 #include "storage/losses.hpp"
 
@@ -44,7 +42,7 @@ private:
     auto first = bound(storage::vnode_prefix(place));
     key_ranges range{first, bound(storage::vnode_end(place))};
     if (!how_.takes_recent_writes)
-      rescue_logged_keys(x, bucket, range);
+      rescue_logged_keys(x, range);
     if (range.empty() || !has_other_copy(x, bucket, place, range))
       return false;
     w_.trace(fmt::format("{} loses a block of bucket {} place {}", w_.cluster().nodes[node_].name, place.bucket,
@@ -70,16 +68,10 @@ private:
   }
 
   /// As storage::copy_sound_data() does.
-  void rescue_logged_keys(const stored_vnode& x, const protocol::bucket& bucket, key_ranges& range) const {
-    namespace strong = protocol::strong;
+  void rescue_logged_keys(const stored_vnode& x, key_ranges& range) const {
     auto scanned = store_->scan_log(x.place, x.clock.ranges(), [&](const dot&, std::string_view entry) {
-      if (!bucket.has_primaries())
-        range.remove_key(storage::data_key(x.place, entry));
-      else
-        for (const auto& name : strong::decode_log_record(entry).value_or(strong::log_record{}).keys)
-          range.remove_key(strong::is_page_name(name) ? storage::data_key(storage::place_of_pages(x.place),
-                                                                          name.substr(strong::page_prefix.size()))
-                                                      : storage::data_key(x.place, name));
+      for (const auto& key : storage::keys_named_in(x.place, entry))
+        range.remove_key(key);
       return true;
     });
     if (!scanned.ok())

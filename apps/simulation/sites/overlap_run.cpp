@@ -154,7 +154,7 @@ private:
       const auto& b = *ring.find_bucket(probes_.vnodes()[i].bucket);
       auto& x = now_.partitions[i];
       x.name = fmt::format("partition {} of {}", p, b.name);
-      x.mode = b.mode;
+      x.has_primary = b.has_primaries();
       x.is_per_zone = b.counts_per_zone();
       x.sets = {set_of(ring.owners_of(p, b), b, b.present())};
       if (auto others = ring.also_written(p, b); !others.empty())

@@ -11,26 +11,24 @@ namespace crema::simulation::lasting {
 
 namespace {
 
-using protocol::bucket_mode;
-
 /// One letter for the zone of each node.
 constexpr std::array<std::string_view, 9> layouts{"aabbc", "aabbc", "aaabc",  "aaabc",  "abc",
                                                   "aaaaa", "aabc",  "aaabbc", "aaabbcc"};
 
 struct bucket_kind {
   const char* name;
-  bucket_mode mode;
+  const char* mode;
   uint32_t n; ///< 0: one copy in each zone.
   bool sloppy = false, in_one_partition = false;
 };
 /// Each cluster has one of the first kinds, which have three copies.
 constexpr size_t kinds_of_three = 5;
 constexpr bucket_kind bucket_kinds[] = {
-    {"shop", bucket_mode::strong, 3},     {"queue", bucket_mode::strong, 3, false, true},
-    {"strict", bucket_mode::eventual, 3}, {"sloppy", bucket_mode::eventual, 3, true},
-    {"threads", bucket_mode::causal, 3},  {"scratch", bucket_mode::eventual, 1},
-    {"single", bucket_mode::strong, 1},   {"pair", bucket_mode::strong, 2},
-    {"wide", bucket_mode::eventual, 5},   {"zoned", bucket_mode::eventual, 0},
+    {"shop", "strong", 3},     {"queue", "strong", 3, false, true},
+    {"strict", "eventual", 3}, {"sloppy", "eventual", 3, true},
+    {"threads", "causal", 3},  {"scratch", "eventual", 1},
+    {"single", "strong", 1},   {"pair", "strong", 2},
+    {"wide", "eventual", 5},   {"zoned", "eventual", 0},
 };
 
 config::bucket_config bucket_of(size_t index, const config::cluster_config& cluster) {
@@ -38,7 +36,7 @@ config::bucket_config bucket_of(size_t index, const config::cluster_config& clus
   config::bucket_config b;
   b.name = kind.name;
   b.id = b.db = static_cast<uint16_t>(index);
-  b.mode = kind.mode;
+  b.mode = protocol::mode_named(kind.mode).value();
   b.sloppy = kind.sloppy;
   b.in_one_partition = kind.in_one_partition;
   b.durability = b.has_primaries() ? durability::fsync : durability::interval;
