@@ -187,7 +187,7 @@ private:
   /// Visits the entries from `first` on until `visit` returns false. It stops at the first error, like a
   /// checked_iterator, but leaves the database open for further reads.
   template <class Visit>
-  rocksdb::Status walk(column_family which, std::string first, Visit visit) {
+  rocksdb::Status walk(column_family which, const std::string& first, Visit visit) {
     rocksdb::Status fault;
     std::unique_ptr<rocksdb::Iterator> it;
     {

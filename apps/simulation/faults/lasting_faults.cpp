@@ -188,8 +188,8 @@ standing standing_of(const protocol::member* m) {
 
 bool has_partitions(const protocol::ring& ring, node_id node) {
   for (const auto& b : ring.buckets)
-    for (partition_id p = 0; p < ring.partitions(); ++p)
-      if (ring.holds(node, p, b))
+    for (uint32_t p = 0; p < ring.partitions(); ++p)
+      if (ring.holds(node, static_cast<partition_id>(p), b))
         return true;
   return false;
 }

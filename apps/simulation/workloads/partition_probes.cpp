@@ -12,9 +12,9 @@ namespace crema::simulation::lasting {
 partition_probes::partition_probes(world& w, random_stream random) : w_(w), random_(random) {
   auto count = w.cluster().partitions;
   for (const auto& b : w.cluster().buckets)
-    for (partition_id p = 0; p < count; ++p)
+    for (uint32_t p = 0; p < count; ++p)
       if (!b.in_one_partition || p == b.partition_of({}, count))
-        vnodes_.push_back({b.id, p});
+        vnodes_.push_back({b.id, static_cast<partition_id>(p)});
   acknowledged_.resize(vnodes_.size());
 }
 
