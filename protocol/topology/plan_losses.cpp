@@ -124,8 +124,7 @@ private:
     if (!by_doubt.empty())
       warn(b, by_doubt,
            "acknowledged writes may be lost, because members that are down, damaged, being refilled or not upgraded "
-           "cannot "
-           "confirm their copies (" +
+           "cannot confirm their copies (" +
                joined(doubted, ", ", [this](node_id x) { return now_.find(x)->name; }) + ")");
     if (!loses_any && by_gone.empty() && by_doubt.empty())
       return;
