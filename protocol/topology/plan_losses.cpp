@@ -40,6 +40,9 @@ public:
 private:
   bool is_gone(node_id node) const { return gone_.count(node) > 0; }
 
+  /// Only a damaged member answers the survey and still counts as silent.
+  bool is_damaged(node_id node) const { return doubts_.silent.count(node) > 0 && doubts_.incomplete.count(node) > 0; }
+
   /// A later epoch needs the votes of a majority. It can drop any member from the owners and from the in-sync sets.
   bool may_be_outdated() const {
     size_t voters = 0, unconfirmed = 0;
@@ -60,7 +63,7 @@ private:
       auto holders = now_.holders_of(partition, b);
       if (auto nodes = roles->second.in_sync; !roles->second.unsure()) {
         // Damage may have taken keys from all of them, which an outdated replica still has.
-        if (std::none_of(nodes.begin(), nodes.end(), [&](node_id x) { return confirms(x, b, partition); }))
+        if (std::all_of(nodes.begin(), nodes.end(), [this](node_id x) { return is_damaged(x); }))
           std::copy_if(holders.begin(), holders.end(), std::inserter(nodes, nodes.end()),
                        [this](node_id x) { return is_gone(x); });
         return {nodes, nodes.size()};

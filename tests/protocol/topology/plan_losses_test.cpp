@@ -69,6 +69,8 @@ TEST_F(PlanLosses, AStrongPartitionNeedsOneConfirmedReplicaInSync) {
   EXPECT_TRUE(risks({a}));
   EXPECT_FALSE(risks({c}));
   doubts.silent = {a, b};
+  EXPECT_FALSE(risks({c})) << "they are only down";
+  doubts.incomplete = {{a, {}}, {b, {}}};
   EXPECT_TRUE(risks({c})) << "it may have the keys that both have lost";
   EXPECT_FALSE(risks({d}));
   doubts.silent = {b};
