@@ -90,7 +90,7 @@ ring_result with_origin(storage::store& store, const config::cluster_config& con
 }
 
 storage::status save_ring(storage::store& store, const protocol::ring& ring) {
-  if (ring.epoch == 1) { // What the cluster began with; nothing was agreed on yet.
+  if (ring.epoch == 1) { // The initial ring, before any agreed change.
     auto first = ring;
     first.origin = 0;
     std::vector<std::pair<std::string, std::string>> values{{"ring", protocol::encode_ring(first)}};

@@ -117,7 +117,7 @@ void on_addresses(node_self self, const address_notes& x);
 void on_look_elsewhere(node_self self);
 
 // node_status.cpp
-/// What an operator can do about the members that stall a job, worded to follow "waits for". Empty: none does.
+/// The remedy for a stalled job, worded to follow "waits for". Empty if no member stalls a job.
 std::string cure_of_stall(const node_state& st);
 void on_status(node_self self, const status_query& query);
 

@@ -52,7 +52,7 @@ std::string pace_of(const json& job) {
 
 std::string waiting_of(const json& job) {
   auto why = text_in(job, "waits_for"), blocked = text_in(job, "blocked");
-  auto text = why.empty() || why == "paused" ? "" : "waiting: " + why; // That it is paused is said elsewhere.
+  auto text = why.empty() || why == "paused" ? "" : "waiting: " + why; // A pause is reported separately.
   return blocked.empty() ? text : text + (text.empty() ? "" : "; ") + blocked;
 }
 

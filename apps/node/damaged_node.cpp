@@ -211,7 +211,7 @@ private:
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   std::optional<storage::read_files> files_; // Only after an error of a read.
   uint64_t copies_above_ = 0;                // The free bytes from which a copy that has failed is tried again.
-  std::string curable_failure_;              // Of that copy.
+  std::string curable_failure_;              // The error of the last copy, if more space may cure it.
   bool is_stopped_ = false;
 };
 

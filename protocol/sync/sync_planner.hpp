@@ -310,8 +310,8 @@ private:
     };
     std::optional<checkpoint> waiting;
     size_t failures = 0;
-    size_t failures_past = 0;   // Those that say nothing against the nearest sources any more.
-    size_t failures_waited = 0; // A damaged vnode has paused after these.
+    size_t failures_past = 0;   // Earlier failures, which no longer affect the choice of a source.
+    size_t failures_waited = 0; // The failure count at a damaged vnode's last backoff.
     std::chrono::nanoseconds next_try{};
     /// The distance of the last source, until the vnode is level. Farther sources are next, or else a busy neighbour
     /// could keep their writes out for ever.

@@ -29,7 +29,7 @@ bool has_outage(const std::vector<node_facts>& nodes, const std::string& zone) {
   return members > 1 && members < count_of(nodes, is_member) && 2 * able < counted;
 }
 
-/// What one set of owners can do for its partition.
+/// Computes the reads, writes and copies that one replica set can provide for its partition.
 class set_outlook {
 public:
   set_outlook(const situation& s, const partition_facts& partition, const replica_set& set)

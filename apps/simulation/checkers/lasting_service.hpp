@@ -56,7 +56,7 @@ struct promises {
   bool job_ends = false;
 };
 
-/// What the clients and the disks show of a partition. An empty error means success.
+/// The observed results of requests to a partition, and its stored copies. An empty error means success.
 struct partition_outcome {
   std::string read_error{}, write_error{};
   size_t copies = 0;

@@ -9,7 +9,7 @@
 
 namespace crema::simulation::lasting {
 
-/// What is wrong with each node, and what the operator has ordered.
+/// The active faults of each node, and the operator's topology changes.
 class scene {
 public:
   using event_fn = std::string (*)(scene&);
