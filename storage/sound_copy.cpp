@@ -1,5 +1,6 @@
 #include "storage/sound_copy.hpp"
 
+#include "storage/copied_blobs.hpp"
 #include "storage/damage.hpp"
 #include "storage/files.hpp"
 #include "storage/keys.hpp"
@@ -37,7 +38,7 @@ std::string midpoint(std::string low, std::string high) {
 
 bool is_unreadable(const rocksdb::Status& s) { return s.IsCorruption() || s.IsPathNotFound(); }
 
-/// On disk: bytes next key of `data` | key_ranges lost of data, log and due entries.
+/// On disk: bytes next key of `data` | key_ranges lost of data, log and due entries | copied_blobs.
 std::string progress_path(const std::string& copy) { return copy + "/PROGRESS"; }
 
 class copier {
@@ -68,19 +69,21 @@ private:
   result<void> copy(column_family which, std::string next, key_ranges& lost) {
     constexpr size_t ranges_of_vnode_max = 256; // The rest of such a vnode counts as lost.
     std::map<std::string, size_t> ranges_by_vnode;
-    auto has_passed_file = [&] {
-      return which == cf_data && !consumable_.empty() && consumable_.begin()->first < next;
+    auto can_free_space = [&] {
+      return which == cf_data && ((!consumable_.empty() && consumable_.begin()->first < next) ||
+                                  (blobs_.bytes() > 0 && bytes_since_freeing_ > blobs_.bytes() / blob_steps));
+    };
+    auto take = [&](std::string_view key, std::string_view value) {
+      next.assign(key).push_back('\0');
+      return put(which, key, value);
     };
     while (next < after_all_keys) {
-      if (has_passed_file())
+      if (can_free_space())
         CREMA_CHECK(consume_files_before(next));
       auto began = next;
-      auto outcome = walk(which, next, [&](std::string_view key, std::string_view value) {
-        next.assign(key).push_back('\0');
-        return put(which, key, value) && !has_passed_file();
-      });
+      auto outcome = walk(which, next, [&](auto key, auto value) { return take(key, value) && !can_free_space(); });
       CREMA_CHECK(failure_);
-      if (outcome.ok() && !has_passed_file())
+      if (outcome.ok() && !can_free_space())
         break;
       if (!outcome.ok() && !is_unreadable(outcome))
         return fail(from_.path + ": cannot be read: " + outcome.ToString());
@@ -88,7 +91,12 @@ private:
         continue;
       if (which == cf_meta)
         return fail(damage_error(from_.path, "the node's own records are unreadable: " + outcome.ToString()));
-      next = next_readable(which, began);
+      // A walk that ends before a damaged value or file does not read it, so the empty range in front is not lost.
+      auto end = next_readable(which, began), high = end;
+      for (int i = 0; i < halvings && failure_; ++i)
+        if (auto key = midpoint(next, high); next < key && key < high)
+          (walk(which, std::string{next}, take, &key).ok() ? next : high) = key;
+      began = std::exchange(next, end);
       if (auto vnode = began.substr(0, vnode_prefix_bytes); ++ranges_by_vnode[vnode] > ranges_of_vnode_max)
         next = std::max(next, prefix_end(vnode).value_or(after_all_keys));
       lost.add(began, next);
@@ -97,11 +105,13 @@ private:
     return {};
   }
 
-  /// A read opens every table file of level 0, and a blob file has keys from anywhere. These stay until the end.
+  /// A read opens every table file of level 0, so these stay until the end.
   result<void> plan_consumption(bool resumes) {
     rocksdb::ColumnFamilyMetaData data;
     from_.db->GetColumnFamilyMetaData(from_.families[cf_data], &data);
-    uint64_t freed = 0, ahead = 0; // A file of each level is half copied at any time.
+    blobs_ = copied_blobs{from_};
+    // A file of each level is half copied at any time.
+    auto freed = blobs_.bytes(), ahead = blobs_.bytes() / blob_steps + blobs_.largest_bytes();
     for (const auto& level : data.levels) {
       uint64_t largest = 0;
       for (const auto& file : level.level > 0 ? level.files : std::vector<rocksdb::SstFileMetaData>{}) {
@@ -129,6 +139,8 @@ private:
     out.bytes(next);
     for (const auto* ranges : {&lost_.data, &lost_.log, &lost_.due_entries})
       ranges->encode(out);
+    blobs_.pass(next);
+    blobs_.encode(out);
     CREMA_CHECK(to_result(write_file_atomically(progress_path(to_.path), progress)));
     for (auto x = consumable_.begin(); x != consumable_.end() && x->first < next; x = consumable_.erase(x)) {
       std::error_code code;
@@ -136,7 +148,8 @@ private:
       if (code && code != std::errc::no_such_file_or_directory)
         return fail(x->second + ": cannot be emptied: " + code.message());
     }
-    return {};
+    bytes_since_freeing_ = 0;
+    return blobs_.free_passed();
   }
 
   result<std::string> load_progress() {
@@ -146,6 +159,7 @@ private:
     protocol::byte_reader in{bytes};
     std::string next{in.bytes()};
     lost_ = {key_ranges::decode(in), key_ranges::decode(in), key_ranges::decode(in)};
+    blobs_.resume(in);
     if (!in.finished())
       return fail(damage_error(to_.path, "the progress of the copy does not decode"));
     return next;
@@ -184,15 +198,18 @@ private:
     return failure_;
   }
 
-  /// Visits the entries from `first` on until `visit` returns false. It stops at the first error, like a
-  /// checked_iterator, but leaves the database open for further reads.
+  /// Visits the entries from `first` on, and before `end`, until `visit` returns false. It stops at the first error,
+  /// like a checked_iterator, but leaves the database open for further reads.
   template <class Visit>
-  rocksdb::Status walk(column_family which, const std::string& first, Visit visit) {
+  rocksdb::Status walk(column_family which, const std::string& first, Visit visit, const std::string* end = nullptr) {
+    rocksdb::Slice bound = end != nullptr ? *end : rocksdb::Slice{};
+    rocksdb::ReadOptions options;
+    options.iterate_upper_bound = end != nullptr ? &bound : nullptr;
     rocksdb::Status fault;
     std::unique_ptr<rocksdb::Iterator> it;
     {
       read_watch watch{fault, read_watch::call::new_iterator};
-      it.reset(from_.db->NewIterator({}, from_.families[which]));
+      it.reset(from_.db->NewIterator(options, from_.families[which]));
     }
     auto step = [&](auto move) {
       read_watch watch{fault, read_watch::call::iterator_step};
@@ -209,7 +226,6 @@ private:
   /// A key shortly behind the damage that a seek to `bad` meets. RocksDB does not tell the keys of a bad block, so ever
   /// shorter prefixes are tried, and the last step is then halved.
   std::string next_readable(column_family which, const std::string& bad) {
-    constexpr int halvings = 192;
     auto is_readable = [&](const std::string& key) { return walk(which, key, [](auto, auto) { return false; }).ok(); };
     auto low = bad, high = after_all_keys;
     for (auto size = bad.size(); size > 0 && high == after_all_keys; --size)
@@ -226,6 +242,7 @@ private:
 
   bool put(column_family which, std::string_view key, std::string_view value) {
     constexpr size_t batch_bytes = 1 << 20;
+    bytes_since_freeing_ += key.size() + value.size();
     if (failure_)
       failure_ = checked(batch_.Put(to_.families[which], key, value));
     if (failure_ && batch_.GetDataSize() >= batch_bytes)
@@ -245,12 +262,17 @@ private:
     return s.ok() ? result<void>{} : fail(to_.path + ": cannot write: " + s.ToString());
   }
 
+  static constexpr int halvings = 192;
+  static constexpr uint64_t blob_steps = 64; // Each step visits all blob files.
+
   database& from_;
   database& to_;
   const copy_terms& terms_;
   database_losses lost_;
   bool has_new_losses_ = false;
   std::multimap<std::string, std::string> consumable_; // The paths of table files, by their last key.
+  copied_blobs blobs_;
+  uint64_t bytes_since_freeing_ = 0;
   rocksdb::WriteBatch batch_;
   result<void> failure_;
 };

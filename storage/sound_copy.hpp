@@ -16,8 +16,8 @@ struct sound_copy {
 
 struct copy_terms {
   rocksdb_options options;
-  /// Set if the disk cannot hold both databases: the free bytes. The copy then deletes the table files that it has
-  /// passed, and fails beforehand if even that needs more room.
+  /// Set if the disk cannot hold both databases: the free bytes. The copy then frees the table files and large
+  /// values that it has passed, and fails beforehand if even that needs more room.
   std::optional<uint64_t> room{};
   std::function<bool()> goes_on = [] { return true; }; ///< The copy fails once this returns false.
 };

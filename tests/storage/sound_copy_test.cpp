@@ -7,6 +7,8 @@
 #include "tests/storage/store_contents.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
+#include <sys/stat.h>
+
 #include <filesystem>
 #include <fstream>
 #include <random>
@@ -176,12 +178,51 @@ TEST_F(SoundCopy, WithoutRoomItConsumesTheOriginalAndSurvivesInterruptions) {
   size_t steps = 0, interruptions = 0;
   terms.goes_on = [&steps] { return ++steps % 4 != 0; };
   for (auto made = copy_after(harm); !made; made = copy_sound_data(directory / "db", directory / "copy", terms))
-    ASSERT_LT(++interruptions, 20U) << made.error().text;
+    ASSERT_LT(++interruptions, 100U) << made.error().text;
   EXPECT_GE(interruptions, 2U);
   EXPECT_LT(bytes_in(directory / "db") + 100'000, bytes_in(directory / "original"));
   auto lost = lost_keys();
   EXPECT_EQ(lost.count("1" + name(150)), 1U);
   EXPECT_LE(lost.size(), 40U);
+}
+
+TEST_F(SoundCopy, WithoutRoomItFreesLargeValuesAsItCopiesThem) {
+  constexpr size_t value_bytes = 20'000, files_of_values = 10;
+  for (size_t file = 0; file < files_of_values; ++file)
+    change([&](write_batch& batch) {
+      for (auto i = file; i < keys; i += files_of_values)
+        put(batch, {1, 2}, name(i), value_bytes);
+    });
+  change([](write_batch&) {});
+  auto on_disk = [this] {
+    uint64_t sum = 0;
+    struct stat facts {};
+    for (const auto& entry : fs::directory_iterator{directory / "db"})
+      sum +=
+          entry.path().extension() == ".blob" && ::stat(entry.path().c_str(), &facts) == 0 ? facts.st_blocks * 512 : 0;
+    return sum;
+  };
+  terms.options.memtable_bytes = 64 << 10;
+  terms.room = keys * value_bytes / 2;
+  size_t steps = 0, interruptions = 0;
+  terms.goes_on = [&steps] { return ++steps % 20 != 0; };
+  auto part = model[{{1, 2}, name(150)}].substr(50, 30);
+  for (auto made = copy_after([&](const fs::path& db) { flip_stored(db, part); }); !made;
+       made = copy_sound_data(directory / "db", directory / "copy", terms))
+    ASSERT_LT(++interruptions, 20U) << made.error().text;
+  EXPECT_GE(interruptions, 2U);
+  EXPECT_LT(on_disk(), keys * value_bytes / 10);
+  EXPECT_EQ(lost_keys(), std::set<std::string>{"2" + name(150)});
+}
+
+TEST_F(SoundCopy, ADamagedLargeValueTouchesOnlyItsOwnVnode) {
+  change([this](write_batch& batch) { put(batch, {1, 2}, "a first key", 5000); });
+  change([](write_batch&) {});
+  auto made = copy_after([this](const fs::path& db) {
+    flip_stored(db, model[{{1, 2}, "a first key"}].substr(50, 30));
+  });
+  EXPECT_EQ(made.value().damaged_vnodes, 1U);
+  EXPECT_EQ(lost_keys(), std::set<std::string>{"2a first key"});
 }
 
 TEST_F(SoundCopy, AVnodeLearnsWhereItsLogResumes) {
