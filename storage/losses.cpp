@@ -2,8 +2,7 @@
 
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
-#include "protocol/modes/strong/records.hpp"
-#include "storage/keys.hpp"
+#include "storage/record_places.hpp"
 
 #include <map>
 
@@ -57,9 +56,10 @@ std::vector<std::string> keys_named_in(vnode_id place, std::string_view entry) {
   std::vector<std::string> keys;
   if (entry.size() <= key_bytes_max)
     keys.push_back(data_key(place, entry));
-  for (const auto& name : strong::decode_log_record(entry).value_or(strong::log_record{}).keys)
-    keys.push_back(strong::is_page_name(name) ? data_key(place_of_pages(place), name.substr(strong::page_prefix.size()))
-                                              : data_key(place, name));
+  for (const auto& name : strong::decode_log_record(entry).value_or(strong::log_record{}).keys) {
+    auto [where, stored_name] = locate_record(place, name);
+    keys.push_back(data_key(where, stored_name));
+  }
   return keys;
 }
 

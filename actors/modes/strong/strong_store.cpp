@@ -3,13 +3,12 @@
 #include "commands/scripting/sliced_thread.hpp"
 #include "protocol/data/vnode_record.hpp"
 #include "storage/cached_store.hpp"
-#include "storage/keys.hpp"
 #include "storage/losses.hpp"
+#include "storage/record_places.hpp"
 
 namespace crema {
 
 using protocol::strong::is_page_name;
-using protocol::strong::page_prefix;
 using protocol::strong::position;
 
 namespace {
@@ -32,11 +31,7 @@ void strong_store::check(const storage::status& what) {
   context_.fail(what.error);
 }
 
-storage::store::key_ref strong_store::locate(std::string_view name) const {
-  if (is_page_name(name))
-    return {storage::place_of_pages(id_), name.substr(page_prefix.size())};
-  return {id_, name};
-}
+storage::store::key_ref strong_store::locate(std::string_view name) const { return storage::locate_record(id_, name); }
 
 std::string strong_store::read(const std::string& key) {
   auto [place, name] = locate(key);
