@@ -122,6 +122,12 @@ private:
           partition.harmed.insert(n);
           has_lost = has_lost || lost;
         }
+      // Either set of owners of a moving strong partition may have been its only one in sync.
+      for (const auto& set : partition.sets)
+        if (has_lost && partition.has_primary &&
+            std::all_of(set.nodes.begin(), set.nodes.end(), [&](size_t n) { return partition.harmed.count(n) > 0; }))
+          for (size_t n = 0; n < w_.nodes(); ++n)
+            partition.harmed.insert(n);
       if (has_lost)
         probes_.keep_only(i, keys_of_owners(i, after, false));
     }
