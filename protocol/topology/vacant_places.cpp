@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 
 namespace crema::protocol {
 
@@ -27,10 +26,12 @@ public:
         ++loads_for(p)[table_[p][i]];
   }
 
-  ring_table run() {
+  ring_table run(const std::set<node_id>& returning) {
     auto is_vacated = [this](node_id x) { return now_.is_vacated(x); };
     for (size_t p = 0; p < table_.size(); ++p) {
       auto& row = table_[p];
+      for (auto node : returning)
+        add_zone(p, node);
       for (size_t i = 0; i < std::min<size_t>(width_, row.size()); ++i)
         if (is_vacated(row[i]))
           fill(p, i);
@@ -69,13 +70,44 @@ private:
            });
   }
 
-  void fill(size_t p, size_t place) {
-    auto& row = table_[p];
+  uint64_t bytes_of(size_t p, size_t place) const {
     partition_copy copy{p, {}, {}};
     for (const auto& b : places_)
       if (b.has(p) && place < b.then)
         copy.buckets.push_back(b.bucket);
-    auto size = copy.bytes(bytes_);
+    return copy.bytes(bytes_);
+  }
+
+  void give(size_t p, size_t place, node_id taker) {
+    auto& row = table_[p];
+    --loads_for(p)[row[place]];
+    row.erase(std::remove(row.begin(), row.end(), taker), row.end());
+    row[place] = taker;
+    ++loads_for(p)[taker];
+    room_[taker] -= std::min(bytes_of(p, place), room_[taker]);
+  }
+
+  /// The taker replaces one of the owners that share a zone: a vacated one, or else the most loaded.
+  void add_zone(size_t p, node_id taker) {
+    const auto& row = table_[p];
+    if (now_.group_of(taker) != now_.group_of(row.empty() ? taker : row.front()))
+      return;
+    std::optional<size_t> best;
+    auto burden = [&](size_t i) { return std::pair{now_.is_vacated(row[i]), loads_for(p)[row[i]]}; };
+    for (size_t i = 0; i < std::min<size_t>(width_, row.size()); ++i) {
+      auto spread = [&](node_id x, std::string member::*what) { return spread_with(p, i, x, width_, what); };
+      if (spread(taker, &member::zone) > spread(row[i], &member::zone) &&
+          spread(taker, &member::host) >= spread(row[i], &member::host) && keeps_spread(p, i, taker) &&
+          keeps_counts(p, i, taker) && room_[taker] > bytes_of(p, i) && (!best || burden(i) > burden(*best)))
+        best = i;
+    }
+    if (best)
+      give(p, *best, taker);
+  }
+
+  void fill(size_t p, size_t place) {
+    const auto& row = table_[p];
+    auto size = bytes_of(p, place);
     auto& loads = loads_for(p);
     std::vector<std::pair<std::tuple<bool, bool, bool, size_t, size_t, double>, node_id>> takers;
     for (const auto& m : now_.members) {
@@ -90,11 +122,7 @@ private:
     if (takers.empty())
       return;
     auto has_less_merit = [](const auto& a, const auto& b) { return a.first < b.first; };
-    auto best = std::max_element(takers.begin(), takers.end(), has_less_merit)->second;
-    row.erase(std::remove(row.begin(), row.end(), best), row.end());
-    row[place] = best;
-    ++loads[best];
-    room_[best] -= std::min(size, room_[best]);
+    give(p, place, std::max_element(takers.begin(), takers.end(), has_less_merit)->second);
   }
 
   const ring& now_;
@@ -110,8 +138,9 @@ private:
 
 } // namespace
 
-ring_table fill_vacant_places(const ring& x, std::map<node_id, uint64_t> room, const bytes_by_vnode& bytes) {
-  return place_filler{x, std::move(room), bytes}.run();
+ring_table fill_vacant_places(const ring& x, std::map<node_id, uint64_t> room, const bytes_by_vnode& bytes,
+                              const std::set<node_id>& returning) {
+  return place_filler{x, std::move(room), bytes}.run(returning);
 }
 
 } // namespace crema::protocol

@@ -32,7 +32,9 @@ class zone_loss {
 public:
   zone_loss(const ring& x, const std::string& zone) : ring_(x) {
     for (const auto& m : x.members) {
-      voters_ += m.stays() ? 1 : 0;
+      auto votes = m.votes() ? !m.departs() : m.stays(); // Once the change under way has ended.
+      voters_ += votes ? 1 : 0;
+      voters_left_ += votes && m.zone != zone ? 1 : 0;
       if (m.stays() && m.zone != zone)
         survivors_.insert(m.id);
     }
@@ -42,7 +44,7 @@ public:
   std::vector<std::string> effects() {
     std::vector<std::string> all;
     if (!keeps_majority())
-      all.push_back("leave no majority for topology changes (" + std::to_string(survivors_.size()) + " of " +
+      all.push_back("leave no majority for topology changes (" + std::to_string(voters_left_) + " of " +
                     std::to_string(voters_) + " voters)");
     std::map<zone_harm, std::vector<std::string>, std::greater<>> harmed;
     for (const auto& b : ring_.buckets) {
@@ -61,7 +63,7 @@ private:
   /// The numbers of owners and of surviving owners that occur among a bucket's partitions.
   using row_counts = std::set<std::pair<size_t, size_t>>;
 
-  bool keeps_majority() const { return 2 * survivors_.size() > voters_; }
+  bool keeps_majority() const { return 2 * voters_left_ > voters_; }
 
   row_counts rows_of(const bucket& b) {
     auto n = numbers_to_be(ring_, b).n;
@@ -94,7 +96,7 @@ private:
   }
 
   const ring& ring_;
-  size_t voters_ = 0;
+  size_t voters_ = 0, voters_left_ = 0;
   std::set<node_id> survivors_;
   std::map<uint32_t, row_counts> sharded_rows_; // By N.
 };
