@@ -152,7 +152,7 @@ struct fill_page : vnode_request<fill_page> {
   std::string trimmed;  ///< begin, rest.
   timestamp latest = 0; ///< rest: what the source gives from now on is later, and so must be what the copy gives.
   bool done = false;    ///< The stage ends with this page.
-  std::string lost;     ///< begin, rest: the encoded key_ranges that a damaged source lacks. Empty: none.
+  std::string lost;     ///< begin, rest: the lost key_ranges and the remnants. Empty: the source is whole.
 
   size_t bytes() const {
     size_t sum = 0;

@@ -41,6 +41,7 @@ stats sync_status::statistics() const {
                {},
                ctx_.planner->oldest_unsettled(now)};
   result.lags = ctx_.planner->lags(now);
+  result.incomplete = ctx_.planner->incomplete_owners();
   for (const auto& m : ctx_.ring->members) {
     if (m.id == ctx_.env->self || (m.is_vacated() && !ctx_.planner->is_linked(m.id)))
       continue;

@@ -61,7 +61,7 @@ private:
 };
 
 result<void> convergent_keys::with_rows(held_vnode& at, const answer_fn& answer,
-                                        const std::function<void(batch_rows&)>& use) {
+                                        const std::function<void(protocol::convergent::row_store&)>& use) {
   try {
     batch_rows rows{commit_, row_load_, at, answer};
     use(rows);
@@ -110,7 +110,7 @@ result<std::string> convergent_keys::record_of(const held_vnode& at, std::string
 
 result<void> convergent_keys::open_record(held_vnode& at, std::string record, const answer_fn& answer,
                                           const use_fn& use) {
-  return with_rows(at, answer, [&](batch_rows& rows) {
+  return with_rows(at, answer, [&](auto& rows) {
     protocol::convergent::stored_key key{std::move(record), {&rows, env_->wall_ms(), uses_periods()}};
     use(key);
   });
@@ -150,7 +150,7 @@ bool convergent_keys::sweep(const answer_fn& answer) {
     auto& at = entry.second;
     if (at.node.rule() != conflict_rule::crdt || !at.may_have_garbage || turns_.holds(at.id))
       continue;
-    auto swept = with_rows(at, answer, [&](batch_rows& rows) {
+    auto swept = with_rows(at, answer, [&](auto& rows) {
       at.may_have_garbage = protocol::convergent::sweep_garbage(rows, at.swept_until, rows_max());
     });
     if (!swept) {

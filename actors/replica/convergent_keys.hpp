@@ -6,6 +6,10 @@
 
 namespace crema {
 
+namespace protocol::convergent {
+class row_store;
+}
+
 class convergent_keys {
 public:
   using use_fn = std::function<void(protocol::convergent::stored_key& key)>;
@@ -34,6 +38,9 @@ public:
   /// Calls `use` with the key of this record. It may write the batch. Fails if the store does, or if rows are damaged.
   result<void> open_record(held_vnode& at, std::string record, const answer_fn& answer, const use_fn& use);
   result<void> open(held_vnode& at, std::string_view key, const answer_fn& answer, const use_fn& use);
+  /// Calls `use` with the rows of the vnode, and fails like open_record().
+  result<void> with_rows(held_vnode& at, const answer_fn& answer,
+                         const std::function<void(protocol::convergent::row_store&)>& use);
 
   /// A cold row makes key_turns::try_quickly() give up. Returns the load of the last such row, if there was one.
   std::shared_future<void> take_row_load() { return std::exchange(row_load_, {}); }
@@ -49,7 +56,6 @@ public:
 
 private:
   class batch_rows;
-  result<void> with_rows(held_vnode& at, const answer_fn& answer, const std::function<void(batch_rows&)>& use);
 
   env_ptr env_;
   group_commit& commit_;

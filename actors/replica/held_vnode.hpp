@@ -63,6 +63,7 @@ struct held_vnode {
 
   bool copying = false;                  // The other place may hold a part of a copy,
   std::optional<copy_progress> progress; // and is so far. Nothing: its parts are all there.
+  bool copies_last_resort = false;       // As in refill_task.
   uint64_t remade = 0;                   // Of the record.
   // Of who makes a copy of it: until that many reports its log stays, and what is stable waits.
   uint64_t copied_until = 0;
@@ -73,13 +74,16 @@ struct held_vnode {
   bool may_have_garbage = true;                         // Among the rows of large convergent keys.
   std::string swept_until;                              // The last of those that was erased.
   key_ranges lost;                                      // The points of the keys that damage has taken.
-  protocol::dot_clock forgotten;                        // Writes of lost keys that another copy has to bring.
+  protocol::key_remnants remnants;                      // Of the record.
+  protocol::dot_clock forgotten;                        // Of the record.
   protocol::vnode_state sound_state =
       protocol::vnode_state::unsure; // While it is damaged: the state that it returns to.
 
   bool has_lost(std::string_view key) const {
     return !lost.empty() && lost.contains(protocol::point_of(protocol::key_tag, key));
   }
+  /// True from the first start after the damage until recover_large_keys() has found the keys of those rows.
+  bool has_lost_rows() const { return !lost.common_with(protocol::all_points(protocol::page_tag)).empty(); }
   /// The state of an owner, apart from its damage.
   protocol::vnode_state state_if_sound() const { return state == protocol::vnode_state::damaged ? sound_state : state; }
   void set_owner_state(protocol::vnode_state x) {

@@ -249,9 +249,8 @@ replica_answer read_queue::answer_to(const read& r, std::string_view stored, con
   if (!digest) {
     a.status = errc::storage_failure;
     a.data = fmt::format("{}: {}", env_->name, what.ok() ? "a stored object does not decode" : what.error);
-    env_->log->error("read failed in bucket {} partition {}: {}; the other owners still answer, restore or wipe this "
-                     "node's data directory",
-                     r.at->id.bucket, r.at->id.partition, a.data);
+    env_->log->error("read failed in bucket {} partition {}: {}; the other owners still answer", r.at->id.bucket,
+                     r.at->id.partition, a.data);
     return a;
   }
   a.what = answer_of(r.what);

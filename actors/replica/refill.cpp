@@ -1,9 +1,9 @@
 #include "actors/replica/refill.hpp"
 
+#include "protocol/convergent/large/lost_rows.hpp"
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/sync/damaged_copy.hpp"
 
 #include <fmt/format.h>
 
@@ -46,12 +46,20 @@ bool waits_for_tombstones(vnode_table& vnodes, partition_id partition, protocol:
   return protocol::delays_copies(bytes * vnodes.shards(), disk);
 }
 
+protocol::copy_extent extent_of(const held_vnode& x, bool is_whole = true) {
+  return {x.node.clock(), x.trimmed, x.lost, x.remnants, is_whole};
+}
+
+bool is_whole_source(const held_vnode& at) { return at.whole() && at.lost.empty(); }
+
 /// Fills in what the source is as a whole.
 void describe(const held_vnode& at, const dot_clock& clock, fill_page& page) {
   page.clock = clock.encode();
   page.trimmed = at.trimmed.encode();
-  if (protocol::byte_writer out{page.lost}; !at.lost.empty())
+  if (protocol::byte_writer out{page.lost}; !is_whole_source(at)) {
     at.lost.encode(out);
+    protocol::encode_remnants(at.remnants, out);
+  }
 }
 
 /// Reads that description into `copy`, unless such a copy must not be joined with `own`.
@@ -59,15 +67,34 @@ result<void> take_description(const fill_page& page, const held_vnode& own, held
   auto clock = dot_clock::decode(page.clock);
   auto trimmed = dot_clock::decode(page.trimmed);
   protocol::byte_reader in{page.lost};
-  copy.lost = page.lost.empty() ? key_ranges{} : key_ranges::decode(in);
+  if (!page.lost.empty()) {
+    copy.lost = key_ranges::decode(in);
+    copy.remnants = protocol::decode_remnants(in);
+  }
   if (!clock || !trimmed || !in.finished())
     return fail(errc::invalid_context, "the clock does not decode");
-  if (const auto* obstacle =
-          protocol::obstacle_to_refill({own.node.clock(), own.trimmed, own.lost}, {*clock, *trimmed, copy.lost}))
-    return fail(errc::incomplete, obstacle);
   copy.node.take_clock(*clock);
   copy.trimmed = std::move(*trimmed);
+  if (const auto* obstacle =
+          protocol::obstacle_to_refill(extent_of(own), extent_of(copy, page.lost.empty()), own.copies_last_resort))
+    return fail(errc::incomplete, obstacle);
   return {};
+}
+
+/// The state of a key in the copy, with the vnode's own state joined into it. Nothing: an object is malformed.
+std::optional<std::string> joined_key(const std::string& key, const held_vnode& at, const std::string& own,
+                                      const held_vnode& copy, const std::string& copied,
+                                      const protocol::refill_outcome& outcome) {
+  using protocol::convergent::with_slots_of;
+  if (outcome.joined.count(key) > 0) { // The join leaves a slot as it is if both sides have the same.
+    auto remnant = copy.remnants.find(key);
+    auto a = remnant != copy.remnants.end() ? with_slots_of(copied, own, remnant->second.slots) : copied;
+    auto b = with_slots_of(own, copied, at.remnants.at(key).slots);
+    return a && b ? copy.node.joined(*a, *b, at.node.clock()) : std::nullopt;
+  }
+  if (at.has_lost(key) && outcome.kept.count(key) == 0 && !planted(bug::lost_key_counts_as_deleted))
+    return copy.has_lost(key) ? "" : copied;
+  return copy.has_lost(key) ? own : copy.node.joined(copied, own, at.node.clock());
 }
 
 } // namespace
@@ -90,7 +117,8 @@ result<void> refill::replace_heads(held_vnode& at, fill_page& page, const answer
 result<fill_page> refill::make_fill_page(const fill_request& request, const answer_fn& answer) {
   auto id = request.vnode();
   CREMA_TRY(auto* at, vnodes_.find(id));
-  auto is_source = at->lost.empty() ? at->whole() : request.version >= first_with_damaged_vnodes;
+  // A damaged vnode may need an incomplete source. The page tells that, and any other vnode refuses it.
+  auto is_source = is_whole_source(*at) || request.version >= first_with_damaged_vnodes;
   if ((at->role != vnode_role::owner && !at->former) || !is_source) // A former owner may have the last copy.
     return fail(errc::incomplete, fmt::format("{} is being filled", env_->name));
   // A process that dies leaves what it has given parts of: to go on is right as long as the log tells what has changed.
@@ -200,6 +228,7 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
     return std::nullopt;
   if (!at->whole() && at->lost.empty())
     at->state = vnode_state::filling;
+  at->copies_last_resort = task.is_last_resort;
   set_copying(*at, copy_progress{task.from, {}}, answer);
   return commit_.healthy() ? at->progress : std::nullopt;
 }
@@ -269,11 +298,14 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   at.progress.reset(); // What is joined into it is not a part of a copy: it is not to be gone on with.
   vnodes_.save_record(at);
   commit_.write_now(answer);
+  auto outcome = protocol::outcome_of_refill(extent_of(at), extent_of(copy));
+  if (!at.lost.empty() && !copy.node.clock().covers(at.trimmed))
+    vnodes_.report_older_copy(at);
   if (!at.lost.empty())
-    CREMA_CHECK(forget_lost_writes(at, copy, answer));
-  auto by_log = copy.lost.empty() && copy.node.clock().covers(at.trimmed);
+    CREMA_CHECK(forget_lost_writes(at, copy, outcome, answer));
+  auto by_log = copy.lost.empty() && outcome.joined.empty() && copy.node.clock().covers(at.trimmed);
   if (!planted(bug::own_forgotten))
-    CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, answer));
+    CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, outcome, answer));
   commit_.write_now(answer);
   reads_.answer_reads(answer);                // Pending reads refer to the place that is dropped below.
   for (const auto& r : copy.trimmed.ranges()) // Copied from the source's log before it was trimmed there.
@@ -283,7 +315,8 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   pages_.forget_ahead(at.id);
   auto was_complete = at.state_if_sound() == vnode_state::complete;
   auto recovers = !at.lost.empty() && at.after_crash && at.sound_state == vnode_state::catching_up;
-  copy.lost = copy.lost.common_with(at.lost);
+  copy.lost = std::move(outcome.lost);
+  copy.remnants = std::move(outcome.remnants);
   copy.set_owner_state(was_complete ? vnode_state::complete : vnode_state::catching_up);
   copy.epoch = at.epoch;
   copy.after_crash = at.after_crash && (was_complete || recovers);
@@ -300,15 +333,23 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
 
 /// Each side's lost keys come from the other side alone, so neither may keep a dot of them that the other lacks. A
 /// vnode that gives up a write is like one that has lost its disk: it has to meet the other owners before it is read.
-result<void> refill::forget_lost_writes(held_vnode& at, held_vnode& copy, const answer_fn& answer) {
-  CREMA_TRY(auto has_forgotten, vnodes_.forget_lost_writes(at, copy.node.clock()));
+result<void> refill::forget_lost_writes(held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,
+                                        const answer_fn& answer) {
+  auto remaining = outcome.joined;
+  remaining.insert(outcome.kept.begin(), outcome.kept.end());
+  auto kept = copy.node.clock();
+  kept.join(at.trimmed); // Only a last resort lacks any of them, and most are writes of sound keys.
+  CREMA_TRY(auto has_forgotten, vnodes_.forget_lost_writes(at, kept, remaining));
   if (has_forgotten) {
+    for (const auto& [key, remnant] : at.remnants)
+      if (remaining.count(key) == 0) // It has items of the forgotten writes.
+        commit_.batch().erase(at.node.id(), key);
     at.set_owner_state(vnode_state::catching_up);
     at.after_crash = false;
-    vnodes_.save_record(at);
+    vnodes_.apply_losses(at);
   }
   if (!copy.lost.empty())
-    CREMA_CHECK(vnodes_.forget_lost_writes(copy, at.node.clock()));
+    CREMA_CHECK(vnodes_.forget_lost_writes(copy, at.node.clock(), outcome.joined));
   return commit_.write_first(answer);
 }
 
@@ -321,25 +362,28 @@ result<void> refill::catch_up_copy(held_vnode& at, held_vnode& copy, const answe
     for (const auto* next = keys.next(nullptr); next != nullptr; next = keys.next(&next->first)) {
       protocol::key_page page{next->first, {}, next->second};
       CREMA_TRY(page.object, pages_.expanded_state(at, page.key, page.dots, copy.node.clock(), answer));
+      if (page.object.empty() && !page.key.empty()) // Removed for good here, after the source's backup was made.
+        return commit_.write_first(answer).and_then([&] { return join_into_copy(at, copy, {}, answer); });
       CREMA_TRY(auto dots, pages_.apply_key(copy, page, answer));
       added += dots;
       commit_.write_if_large(answer);
     }
     commit_.write_now(answer);
     if (added == 0)
-      return join_into_copy(at, copy, answer); // The log has holes.
+      return join_into_copy(at, copy, {}, answer); // The log has holes.
   }
   return {};
 }
 
 /// Each of the two has trimmed what the other lacks, as when each was given up on once: no log says which keys differ,
 /// so all are joined. Each once: until the clocks are united, a second time would bring back what the first removed.
-result<void> refill::join_into_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+result<void> refill::join_into_copy(const held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,
+                                    const answer_fn& answer) {
   auto mine = copy.node.id(), theirs = at.node.id();
   auto only_mine = [&](const std::string& key) { return !commit_.store().get(theirs, key).object; };
   // First what the copy alone has: what follows adds keys to it.
-  CREMA_CHECK(join_keys(mine, only_mine, at, copy, answer));
-  CREMA_CHECK(join_keys(theirs, {}, at, copy, answer));
+  CREMA_CHECK(join_keys(mine, only_mine, at, copy, outcome, answer));
+  CREMA_CHECK(join_keys(theirs, {}, at, copy, outcome, answer));
   auto missing = at.node.clock().missing_from(copy.node.clock());
   auto scanned = commit_.store().scan_log(theirs, missing, [&](const dot& d, std::string_view key) {
     commit_.batch().log(mine, d, key);
@@ -354,7 +398,8 @@ result<void> refill::join_into_copy(const held_vnode& at, held_vnode& copy, cons
 
 /// Of the keys that are stored in `place`, those that are `wanted`.
 result<void> refill::join_keys(vnode_id place, const std::function<bool(const std::string&)>& wanted,
-                               const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+                               const held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,
+                               const answer_fn& answer) {
   std::string after;
   for (;;) {
     std::vector<std::string> keys; // A part: nothing is written while they are visited.
@@ -367,11 +412,11 @@ result<void> refill::join_keys(vnode_id place, const std::function<bool(const st
       return {};
     after = keys.back();
     for (const auto& key : keys) {
-      if ((wanted && !wanted(key)) || (at.has_lost(key) && !planted(bug::lost_key_counts_as_deleted)))
+      if (wanted && !wanted(key))
         continue;
       CREMA_TRY(auto mine, convergent_.stored_object(copy, key));
       CREMA_TRY(auto theirs, convergent_.stored_object(at, key));
-      auto result = copy.has_lost(key) ? std::optional{theirs} : copy.node.joined(mine, theirs, at.node.clock());
+      auto result = joined_key(key, at, theirs, copy, mine, outcome);
       if (!result)
         return fail(errc::storage_failure, "an object does not decode");
       if (*result != mine)

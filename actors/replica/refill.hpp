@@ -4,6 +4,7 @@
 
 #include "actors/replica/catch_up_pages.hpp"
 #include "actors/replica/read_queue.hpp"
+#include "protocol/sync/damaged_copy.hpp"
 
 namespace crema {
 
@@ -29,11 +30,13 @@ public:
 private:
   result<void> replace_heads(held_vnode& at, fill_page& page, const answer_fn& answer);
   result<void> take_place(held_vnode& at, held_vnode copy, const answer_fn& answer);
-  result<void> forget_lost_writes(held_vnode& at, held_vnode& copy, const answer_fn& answer);
+  result<void> forget_lost_writes(held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,
+                                  const answer_fn& answer);
   result<void> catch_up_copy(held_vnode& at, held_vnode& copy, const answer_fn& answer);
-  result<void> join_into_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer);
+  result<void> join_into_copy(const held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,
+                              const answer_fn& answer);
   result<void> join_keys(vnode_id place, const std::function<bool(const std::string&)>& wanted, const held_vnode& at,
-                         held_vnode& copy, const answer_fn& answer);
+                         held_vnode& copy, const protocol::refill_outcome& outcome, const answer_fn& answer);
 
   env_ptr env_;
   group_commit& commit_;

@@ -1,6 +1,7 @@
 #include "actors/replica/shard.hpp"
 
 #include "actors/modes/factory.hpp"
+#include "actors/replica/large_key_recovery.hpp"
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/sync/vnode_turns.hpp"
 
@@ -28,6 +29,10 @@ shard::shard(env_ptr env, std::shared_ptr<storage::store> store, replica_id self
   for (auto mode : protocol::bucket_modes)
     rules_[static_cast<size_t>(mode)] = make_partition_rules(mode, shard_context{parts_});
   vnodes_.load(clocks, [this](const protocol::bucket& bucket) { return partitions_of(bucket); });
+  for (auto& [id, at] : vnodes_.all())
+    if (at.has_lost_rows())
+      if (auto recovered = recover_large_keys(at, vnodes_, convergent_, commit_); !recovered)
+        commit_.fail(recovered.error().text);
   adopt_ring(env_->first_ring);
   commit_.write_now({});
 }

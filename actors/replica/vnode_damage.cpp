@@ -1,7 +1,7 @@
 // How the vnodes of a shard go on with what damage has left of them (docs/internals/damage.md).
+#include "actors/crash_report.hpp"
 #include "actors/replica/vnode_table.hpp"
-#include "protocol/convergent/object.hpp"
-#include "storage/keys.hpp"
+#include "base/text.hpp"
 #include "storage/losses.hpp"
 
 #include <fmt/format.h>
@@ -12,61 +12,85 @@ using protocol::dot_clock;
 using protocol::vnode_role;
 using protocol::vnode_state;
 
+namespace {
+
+/// The first few ranges of keys, for the log.
+std::string keys_in_words(const key_ranges& lost, const protocol::key_remnants& remnants) {
+  constexpr size_t named_max = 3, key_bytes = 60;
+  auto shown = [](const std::string& point) { return '"' + printable(point.substr(1, key_bytes)) + '"'; };
+  auto keys = lost.common_with(protocol::all_points(protocol::key_tag));
+  std::vector<std::string> parts;
+  for (auto x = keys.begin(); x != keys.end() && parts.size() < named_max; ++x)
+    parts.push_back(
+        x->second == x->first + '\0'
+            ? (remnants.count(x->first.substr(1)) > 0 ? "some members of the key " : "the key ") + shown(x->first)
+        : x->second.front() != protocol::key_tag ? "the keys from " + shown(x->first) + " on"
+                                                 : "the keys from " + shown(x->first) + " to " + shown(x->second));
+  if (keys.size() > named_max)
+    parts.push_back(fmt::format("{} more ranges", keys.size() - named_max));
+  if (!(keys == lost))
+    parts.emplace_back("pages of collections");
+  return joined(parts);
+}
+
+} // namespace
+
 /// An operator who salvages has given up the records that no replica could bring back.
-void vnode_table::accept_losses(protocol::vnode_record& record, vnode_id id) const {
-  if (env_->config.storage.on_damage != config::on_damage::salvage || record.losses.records.empty())
-    return;
-  env_->log->warn("storage.on_damage is \"salvage\", so the lost keys of bucket {} partition {} count as deleted here",
-                  id.bucket, id.partition);
-  record.losses.records = {};
-  commit_.batch().save_record(id, protocol::encode(record));
+bool vnode_table::salvages(vnode_id id, const key_ranges& lost, const protocol::key_remnants& remnants) const {
+  if (env_->config.storage.on_damage != config::on_damage::salvage || lost.empty())
+    return false;
+  env_->log->warn(
+      "storage.on_damage is \"salvage\", so what partition {} of bucket {} has lost counts as deleted here: {}",
+      id.partition, ring_->find_bucket(id.bucket)->name, keys_in_words(lost, remnants));
+  return true;
 }
 
 void vnode_table::take_losses(held_vnode& at, const protocol::vnode_losses& losses) {
-  if (losses.empty())
-    return;
   auto due_times = [&at](std::string_view object) { return at.node.due_times(object); };
   if (auto restored =
           losses.due_entries ? restore_due_entries(commit_.store(), at.node.id(), due_times) : storage::status{};
       !restored.ok())
     return commit_.fail(restored.error);
   if (at.role == vnode_role::owner && losses.log_resumes) { // A peer that lacks these dots needs a refill.
-    auto unlogged = unexplained_dots(at, at.trimmed);
+    auto unlogged = unexplained_dots(at, at.trimmed, {});
     if (!unlogged)
       return commit_.fail(unlogged.error().text);
     at.trimmed.join(*unlogged);
   }
-  at.lost = losses.records.common_with(protocol::all_points(protocol::key_tag));
-  if (at.node.rule() == conflict_rule::crdt && !(at.lost == losses.records))
-    lose_large_keys(at);
-  if (at.role == vnode_role::temporary) {
-    keep_sound_hints(at);
-  } else if (losses.log_resumes && !at.lost.empty() && at.whole()) { // A write may be gone from both.
-    at.set_owner_state(vnode_state::catching_up);
+  at.lost = at.node.rule() == conflict_rule::crdt ? losses.records
+                                                  : losses.records.common_with(protocol::all_points(protocol::key_tag));
+  at.remnants = losses.remnants;
+  if (at.role == vnode_role::owner && losses.log_resumes && !at.lost.empty() && at.whole()) {
+    at.state = vnode_state::catching_up; // A write may be gone from both the log and its key.
     at.after_crash = false;
-  } else {
-    at.set_owner_state(at.state);
   }
-  save_record(at);
+  if (!at.has_lost_rows())
+    apply_losses(at);
 }
 
-/// A large convergent key needs all of its rows, and the name of a lost row does not tell its key.
-void vnode_table::lose_large_keys(held_vnode& at) {
-  auto scanned = commit_.store().scan(at.node.id(), {}, [&](std::string_view key, std::string_view object) {
-    if (protocol::convergent::is_head(object)) {
-      commit_.batch().erase(at.node.id(), key);
-      at.lost.add_key(protocol::point_of(protocol::key_tag, key));
-    }
-    return true;
-  });
-  if (!scanned.ok())
-    return commit_.fail(scanned.error);
-  commit_.batch().drop_objects(storage::place_of_pages(at.node.id()));
+void vnode_table::apply_losses(held_vnode& at) {
+  for (auto x = at.remnants.begin(); x != at.remnants.end();) { // Later damage may have taken a remnant too.
+    auto stored = commit_.objects().latest(at.node.id(), x->first);
+    if (!stored.what.ok())
+      return commit_.fail(stored.what.error);
+    x = stored.object.value_or("").empty() ? at.remnants.erase(x) : std::next(x);
+  }
+  if (at.role == vnode_role::temporary)
+    keep_sound_hints(at);
+  if (salvages(at.id, at.lost, at.remnants)) {
+    at.lost = {};
+    at.remnants.clear();
+  }
+  if (at.role == vnode_role::owner)
+    at.set_owner_state(at.state_if_sound());
+  save_record(at);
 }
 
 /// Nobody refills a temporary vnode, so it hands over what it still has. Its lost keys matter only while its clock has
 /// trimmed dots, which may be theirs.
 void vnode_table::keep_sound_hints(held_vnode& at) {
+  for (const auto& [key, remnant] : std::exchange(at.remnants, {}))
+    commit_.batch().erase(at.node.id(), key);
   if (auto forgotten = forget_lost_writes(at, at.trimmed); !forgotten)
     return commit_.fail(forgotten.error().text);
   if (at.trimmed.empty())
@@ -74,12 +98,13 @@ void vnode_table::keep_sound_hints(held_vnode& at) {
 }
 
 /// The dots beyond `kept` that the log lacks, or that it names as writes of lost keys.
-result<dot_clock> vnode_table::unexplained_dots(const held_vnode& at, const dot_clock& kept) const {
+result<dot_clock> vnode_table::unexplained_dots(const held_vnode& at, const dot_clock& kept,
+                                                const key_set& spared) const {
   auto dots = at.node.clock();
   dots.subtract(kept);
   dot_clock sound;
   CREMA_CHECK(to_result(commit_.store().scan_log(at.node.id(), dots.ranges(), [&](const dot& d, std::string_view key) {
-    if (key.empty() || !at.has_lost(key))
+    if (key.empty() || !at.has_lost(key) || spared.count(key) > 0)
       sound.add(d);
     return true;
   })));
@@ -87,8 +112,8 @@ result<dot_clock> vnode_table::unexplained_dots(const held_vnode& at, const dot_
   return dots;
 }
 
-result<bool> vnode_table::forget_lost_writes(held_vnode& at, const dot_clock& kept) {
-  CREMA_TRY(auto lost, unexplained_dots(at, kept));
+result<bool> vnode_table::forget_lost_writes(held_vnode& at, const dot_clock& kept, const key_set& spared) {
+  CREMA_TRY(auto lost, unexplained_dots(at, kept, spared));
   if (lost.empty())
     return false;
   auto clock = at.node.clock();
@@ -99,6 +124,15 @@ result<bool> vnode_table::forget_lost_writes(held_vnode& at, const dot_clock& ke
     commit_.batch().trim_log(at.node.id(), range);
   commit_.batch().save_clock(at.node.id(), at.node.clock());
   return true;
+}
+
+void vnode_table::report_older_copy(const held_vnode& at) const {
+  auto text = fmt::format(
+      "{} repairs partition {} of bucket {} from an older copy, because no replica has a newer one. "
+      "Acknowledged writes may be lost in: {}",
+      env_->name, at.id.partition, ring_->find_bucket(at.id.bucket)->name, keys_in_words(at.lost, at.remnants));
+  env_->log->error("{}", text);
+  env_->record({protocol::event_kind::repair, std::move(text)});
 }
 
 /// Nothing tells whether these writes were acknowledged, and no copy is left to wait for.

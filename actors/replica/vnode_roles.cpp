@@ -40,13 +40,16 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
   for (auto& [id, record] : records) {
     if (id.partition >= ring_->partitions() || id.partition % count_ != index_)
       continue;
-    accept_losses(record, id);
     if (ring_->find_bucket(id.bucket) == nullptr) {
       if (record.role != vnode_role::none)
         drop_for_good(id, record.counter);
       continue;
     }
     if (auto* own = partitions_of(*ring_->find_bucket(id.bucket))) {
+      if (salvages(id, record.losses.records)) {
+        record.losses.records = {};
+        commit_.batch().save_record(id, protocol::encode(record));
+      }
       if (record.role != vnode_role::none)
         own->load(id, record, clock_of(id));
       continue;
@@ -57,7 +60,8 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
     }
     auto& at = hold(id, record, clock_of(record.place_of(id)));
     if (record.role == vnode_role::temporary) {
-      take_losses(at, record.losses);
+      if (!record.losses.empty())
+        take_losses(at, record.losses);
       count_held(at);
       continue;
     }
@@ -71,9 +75,10 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
       at.had_doubts = std::exchange(at.after_crash, true);
       at.self_contained = at.node.clock();
     }
-    if (record.copying != at.copying || at.state != record.state)
+    if (!record.losses.empty())
+      take_losses(at, record.losses);
+    else if (record.copying != at.copying || at.state != record.state)
       save_record(at);
-    take_losses(at, record.losses);
   }
   for (const auto& [place, clock] : clocks) { // Of a vnode whose record was lost, or never written.
     auto id = vnode_at(place);
@@ -216,6 +221,7 @@ held_vnode& vnode_table::hold(vnode_id id, const protocol::vnode_record& record,
   at.epoch = record.epoch;
   at.remade = record.remade;
   at.after_crash = record.after_crash;
+  at.forgotten = record.forgotten;
   auto now_ms = env_->wall_ms();
   at.since_ms = record.since_ms != 0 ? std::min(record.since_ms, now_ms) : now_ms;
   if (at.role == vnode_role::temporary)

@@ -72,7 +72,8 @@ void vnode_table::save_record(const held_vnode& at) {
                                                        at.progress ? encode(*at.progress) : std::string{},
                                                        at.remade,
                                                        at.after_crash,
-                                                       {at.lost}}));
+                                                       {at.lost, {}, false, at.remnants},
+                                                       at.forgotten}));
 }
 
 void vnode_table::note_dots(held_vnode& at, uint64_t count) {

@@ -7,6 +7,7 @@
 #include "protocol/sync/sync_planner.hpp"
 
 #include <functional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -24,6 +25,7 @@ public:
   /// The number of reports without a page request after which a peer's copy or catch-up counts as abandoned.
   static constexpr uint64_t copied_reports = 10;
 
+  using key_set = std::set<std::string, std::less<>>;
   /// Returns null unless the mode of the bucket keeps its partitions itself.
   using partitions_fn = std::function<own_partitions*(const protocol::bucket&)>;
 
@@ -63,8 +65,12 @@ public:
   /// Clears `after_crash` of the vnodes that have met all other owners. @returns true if a vnode keeps it.
   bool resolve_doubts();
   /// Takes the writes of lost keys out of the clock and the log, and those that the log does not explain.
-  /// @param kept these stay in any case. @returns true if there were any.
-  result<bool> forget_lost_writes(held_vnode& at, const protocol::dot_clock& kept);
+  /// @param kept these stay in any case, and so do the writes of the `spared` keys. @returns true if there were any.
+  result<bool> forget_lost_writes(held_vnode& at, const protocol::dot_clock& kept, const key_set& spared = {});
+  /// Sets the state of a vnode by its lost keys, and saves it. @pre !at.has_lost_rows()
+  void apply_losses(held_vnode& at);
+  /// Tells the operator that the lost keys come from a copy that may have missed their newest writes.
+  void report_older_copy(const held_vnode& at) const;
   /// Deletes a temporary vnode. @param early its owners do not have all of it yet.
   void drop(held_vnode& at, bool early);
   /// The vnodes that were dropped since the last call.
@@ -86,10 +92,10 @@ private:
   void become_former(held_vnode& at);
   void count_held(held_vnode& at);
   // vnode_damage.cpp
-  result<protocol::dot_clock> unexplained_dots(const held_vnode& at, const protocol::dot_clock& kept) const;
-  void accept_losses(protocol::vnode_record& record, vnode_id id) const;
+  result<protocol::dot_clock> unexplained_dots(const held_vnode& at, const protocol::dot_clock& kept,
+                                               const key_set& spared) const;
+  bool salvages(vnode_id id, const key_ranges& lost, const protocol::key_remnants& remnants = {}) const;
   void take_losses(held_vnode& at, const protocol::vnode_losses& losses);
-  void lose_large_keys(held_vnode& at);
   void keep_sound_hints(held_vnode& at);
   void report_lost_writes(held_vnode& at) const;
 

@@ -180,10 +180,25 @@ void settle(ring_manager_self self) {
     settle(self);
 }
 
+void note_hindered_members(ring_manager_state& st) {
+  st.state.may_be_vacated.clear();
+  st.state.full.clear();
+  if (!st.ring().joint())
+    return;
+  auto vacates = protocol::vacate_after(st.ring(), st.env->config.vacate_after).count() > 0;
+  for (const auto& m : st.ring().members) {
+    if (vacates && m.id != st.env->self && st.peers.count(m.id) == 0)
+      st.state.may_be_vacated.insert(m.id);
+    if (st.env->shared->disks.is_full(m.id))
+      st.state.full.insert(m.id);
+  }
+}
+
 void step_if_due(ring_manager_self self) {
   auto& st = self->state;
   if (!st.is_idle() || st.ring().epoch == 1)
     return;
+  note_hindered_members(st);
   auto step = protocol::next_step(st.ring(), st.state);
   if (!step && st.ring().joint() && st.env->shared->condition.get().needs_tombstone_space &&
       too_old_for_settings(st, first_with_sites, "fencing needs").empty())

@@ -18,14 +18,14 @@ namespace crema {
 
 namespace {
 
-/// From the last survey, without the members that have gone down since. A damaged member confirms no copy.
+/// From the last survey, without the members that have gone down since.
 protocol::member_doubts doubts_of(const ring_manager_state& st) {
   std::map<node_id, const protocol::size_report*> reports;
   for (const auto& [index, report] : st.sizes->reports())
     if (node_id node{index}; node == st.env->self || st.peers.count(node) > 0)
       reports[node] = &report;
   auto doubts = protocol::doubts_about(st.ring(), st.state, reports);
-  doubts.silent.merge(st.env->shared->condition.damaged_members());
+  doubts.damaged = st.env->shared->condition.damaged_members();
   return doubts;
 }
 
@@ -56,6 +56,10 @@ nlohmann::json show(const ring_manager_state& st, protocol::topology_plan& plan)
   auto usage = usage_in(st, plan);
   for (auto& warning : protocol::warn_of_room(plan, usage))
     plan.warnings.push_back(std::move(warning));
+  for (const auto& m : plan.after.members)
+    if (st.env->shared->disks.is_full(m.id) && protocol::gains_partitions(plan.after, m.id))
+      plan.warnings.push_back("the disk of " + m.name +
+                              " is full: the partitions that it is to get lack that replica until it has room");
   return to_json(plan, st.ring(), usage, bytes_per_second_max(st));
 }
 
@@ -151,7 +155,13 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
     if (auto waits = st.ring().find(m.id) == nullptr && st.candidates.by_name.count(m.name) > 0;
         m.id != st.env->self && st.peers.count(m.id) == 0 && !waits)
       hindered.absent.insert(m.id);
+  hindered.damaged = st.env->shared->condition.damaged_members();
   auto stalling = protocol::members_stalling_jobs(plan.after, {}, hindered);
+  for (auto node : hindered.damaged)
+    if (stalling.count(node) > 0 && hindered.absent.count(node) == 0)
+      plan.warnings.push_back(plan.after.find(node)->name +
+                              " has lost keys to damage: a partition that lacks them does not move until they are "
+                              "repaired or salvaged (see incidents in `crema ctl status`)");
   for (auto node : hindered.absent) {
     const auto& m = *plan.after.find(node);
     if (m.state == protocol::member_state::leaving)

@@ -6,6 +6,7 @@
 
 #include "base/key_ranges.hpp"
 #include "base/types.hpp"
+#include "protocol/data/key_remnant.hpp"
 
 #include <optional>
 
@@ -22,10 +23,12 @@ struct vnode_losses {
   /// Set if log entries are lost: the first entry after the last gap, or a dot of zeros if the gap reaches the end.
   std::optional<dot> log_resumes{};
   bool due_entries = false;
+  key_remnants remnants{}; ///< Some of the lost keys.
 
   bool empty() const { return records.empty() && !log_resumes && !due_entries; }
   friend bool operator==(const vnode_losses& a, const vnode_losses& b) {
-    return a.records == b.records && a.log_resumes == b.log_resumes && a.due_entries == b.due_entries;
+    return a.records == b.records && a.log_resumes == b.log_resumes && a.due_entries == b.due_entries &&
+           a.remnants == b.remnants;
   }
 };
 

@@ -14,6 +14,7 @@ void write_losses(byte_writer& out, const vnode_losses& x) {
   out.u64(x.log_resumes.value_or(dot{}).replica);
   out.varint(x.log_resumes.value_or(dot{}).counter);
   x.records.encode(out);
+  encode_remnants(x.remnants, out);
 }
 
 vnode_losses read_losses(byte_reader& in) {
@@ -22,7 +23,7 @@ vnode_losses read_losses(byte_reader& in) {
   if (flags > (lost_log | lost_due_entries))
     in.fail();
   return {key_ranges::decode(in), (flags & lost_log) != 0 ? std::optional{resumes} : std::nullopt,
-          (flags & lost_due_entries) != 0};
+          (flags & lost_due_entries) != 0, decode_remnants(in)};
 }
 
 } // namespace
@@ -30,8 +31,9 @@ vnode_losses read_losses(byte_reader& in) {
 std::string encode(const vnode_record& x) {
   std::string bytes;
   byte_writer out{bytes};
-  auto whole = !x.copied.empty() || x.remade != 0 || !x.losses.empty();
-  out.u8(!x.losses.empty() ? version_with_losses : whole ? record_version : version_with_epoch);
+  auto is_in_repair = !x.losses.empty() || !x.forgotten.empty();
+  auto whole = !x.copied.empty() || x.remade != 0 || is_in_repair;
+  out.u8(is_in_repair ? version_with_losses : whole ? record_version : version_with_epoch);
   out.u8(static_cast<uint8_t>(x.role));
   out.u8(static_cast<uint8_t>(x.state));
   out.u8((x.in_second_place ? in_second_place : 0) | (x.copying ? copying : 0) | (x.former ? former : 0) |
@@ -45,8 +47,10 @@ std::string encode(const vnode_record& x) {
     out.bytes(x.copied);
     out.varint(x.remade);
   }
-  if (!x.losses.empty())
+  if (is_in_repair) {
     write_losses(out, x.losses);
+    x.forgotten.encode(out);
+  }
   return bytes;
 }
 
@@ -68,7 +72,8 @@ std::optional<vnode_record> decode_vnode_record(std::string_view bytes) {
   }
   if (version == version_with_losses)
     x.losses = read_losses(in);
-  if (!in.finished() || !trimmed || version > version_with_losses || version < version_without_since ||
+  auto forgotten = version == version_with_losses ? dot_clock::decode(in) : dot_clock{};
+  if (!in.finished() || !trimmed || !forgotten || version > version_with_losses || version < version_without_since ||
       role > static_cast<uint8_t>(vnode_role::none) || state > static_cast<uint8_t>(vnode_state::catching_up) ||
       flags > (in_second_place | copying | former | after_crash))
     return std::nullopt;
@@ -79,6 +84,7 @@ std::optional<vnode_record> decode_vnode_record(std::string_view bytes) {
   x.former = (flags & former) != 0;
   x.after_crash = (flags & after_crash) != 0;
   x.trimmed = std::move(*trimmed);
+  x.forgotten = std::move(*forgotten);
   return x;
 }
 

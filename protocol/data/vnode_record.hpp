@@ -62,6 +62,7 @@ struct vnode_record {
   /// Catching up after a crash of the machine, not with a copy. If complete: it has not met all other owners since.
   bool after_crash = false;
   vnode_losses losses{};
+  dot_clock forgotten{}; ///< Writes of lost keys that another copy has to bring.
 
   /// Where the data of vnode `id` is.
   vnode_id place_of(vnode_id id) const { return in_second_place ? other_place(id) : id; }
@@ -70,15 +71,16 @@ struct vnode_record {
     return a.role == b.role && a.state == b.state && a.self == b.self && a.counter == b.counter &&
            a.in_second_place == b.in_second_place && a.copying == b.copying && a.trimmed == b.trimmed &&
            a.since_ms == b.since_ms && a.former == b.former && a.epoch == b.epoch && a.copied == b.copied &&
-           a.remade == b.remade && a.after_crash == b.after_crash && a.losses == b.losses;
+           a.remade == b.remade && a.after_crash == b.after_crash && a.losses == b.losses && a.forgotten == b.forgotten;
   }
 };
 
 /// u8 version 5 | u8 role | u8 state | u8 1: in the second place, 2: copying, 4: former, 8: after a crash | u64 self |
 /// varint counter | clock trimmed | varint since_ms | varint epoch | bytes copied | varint remade. Version 4 ended with
 /// epoch, and is written where the rest says nothing; version 3 ended with since_ms, version 2 with the clock.
-/// Version 6 is written only with losses, which an older release must not overlook. It goes on: u8 1: log entries, 2:
-/// due entries | u64 replica, varint counter at which the log resumes | key_ranges records.
+/// Version 6 is written only during a repair, which an older release must not overlook. It goes on: u8 1: log entries,
+/// 2: due entries | u64 replica, varint counter at which the log resumes | key_ranges records | remnants | clock
+/// forgotten.
 std::string encode(const vnode_record& x);
 /// @returns nothing if the bytes are malformed or of another version.
 std::optional<vnode_record> decode_vnode_record(std::string_view bytes);

@@ -1,12 +1,13 @@
-// Decides whether two copies of a vnode can make up for each other's lost keys (docs/internals/damage.md).
+// Decides whether and how two copies of a vnode make up for each other's lost keys (docs/internals/damage.md).
 //
-// A lost key takes its state from the other copy alone. So the joined clock may keep a dot of that key only if the
-// other copy has the dot too. The log names the key of each dot, except for the trimmed ones: the other copy must have
-// all of those.
+// A lost key or slot takes its state from the other copy alone. So the joined clock may keep a write of it only if the
+// other copy has that write too. The log names the key of each dot, except for the trimmed ones: the other copy must
+// have all of those.
 #pragma once
 
-#include "base/key_ranges.hpp"
-#include "protocol/data/dot_clock.hpp"
+#include "protocol/data/vnode_losses.hpp"
+
+#include <set>
 
 namespace crema::protocol {
 
@@ -14,17 +15,23 @@ struct copy_extent {
   const dot_clock& clock;
   const dot_clock& trimmed;
   const key_ranges& lost;
+  const key_remnants& remnants;
+  bool is_whole = true; ///< False: it is damaged, is being filled, or comes from a backup.
 };
 
+/// The outcome of a refill. A remnant that it does not name is replaced by the source's key.
+struct refill_outcome {
+  std::set<std::string, std::less<>> joined; ///< The own remnants that are joined with the source's key, slot by slot.
+  std::set<std::string, std::less<>> kept;   ///< Those that stay as they are, because the source cannot add to them.
+  key_ranges lost;                           ///< What the vnode still lacks afterwards.
+  key_remnants remnants;
+};
+
+refill_outcome outcome_of_refill(const copy_extent& own, const copy_extent& source);
+
 /// @returns why a refill from `source` would be wrong or useless, or null if it may go on.
-inline const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source) {
-  auto can_fill = [](const copy_extent& from, const copy_extent& to) {
-    return to.lost.empty() || from.clock.covers(to.trimmed);
-  };
-  if (!source.lost.empty() && own.lost.common_with(source.lost) == own.lost)
-    return "the source has lost keys, and has none that are lost here";
-  return can_fill(source, own) && can_fill(own, source) ? nullptr
-                                                        : "one copy lacks writes that the other may have lost";
-}
+/// @param is_last_resort as in refill_task. The source may then lack trimmed writes, but must be an old copy and not an
+/// empty one: an operator decides about keys of which nothing is left.
+const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source, bool is_last_resort);
 
 } // namespace crema::protocol

@@ -3,8 +3,7 @@
 #include "protocol/sync/sync_planner.hpp"
 
 #include "protocol/planted.hpp"
-#include "protocol/ring/vacated_owners.hpp"
-#include "protocol/ring/zone_overlap.hpp"
+#include "protocol/ring/quorum_overlap.hpp"
 #include "protocol/sync/vnode_turns.hpp"
 
 #include <algorithm>
@@ -42,7 +41,7 @@ bool sync_planner::plan_owner(own_vnode& v, const hold_back* hold, sync_plan& ou
   }
   if (v.note.state != vnode_state::catching_up)
     return all_known;
-  if (!needs_copy && has_met_enough(v, v.asked, others_needed(v.note.id)))
+  if (!needs_copy && has_met_enough(v, v.asked))
     out.openings.push_back({v.note.id, v.note.clock, ring_->since_of(v.note.id.partition)});
   return false;
 }
@@ -80,16 +79,6 @@ bool sync_planner::is_gone(node_id node) const {
          (planted(bug::vacated_counts_as_gone) && member->is_vacated());
 }
 
-/// How many other owners have to be met to find each write that W owners have acknowledged, W - 1 of them perhaps here
-/// and lost.
-uint32_t sync_planner::others_needed(vnode_id vnode) const {
-  auto owners = owners_of(vnode);
-  auto n = static_cast<uint32_t>(owners.size());
-  auto most = static_cast<uint32_t>(
-      std::count_if(owners.begin(), owners.end(), [this](node_id owner) { return owner != self_ && !is_gone(owner); }));
-  return std::min(n - std::min(n, ring_->find_bucket(vnode.bucket)->w) + 1, most);
-}
-
 /// What else a peer tells may be older than the question, by as much as a slow link holds back.
 bool sync_planner::has_told_since(node_id peer, std::optional<uint64_t> asked, uint64_t epoch) const {
   auto p = peers_.find(peer);
@@ -108,45 +97,45 @@ std::optional<uint64_t> sync_planner::epoch_to_know(vnode_id vnode) const {
   return self->directory == directories_.own ? std::optional{std::max(since, self->named)} : std::nullopt;
 }
 
-bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> asked, uint32_t needed) const {
+bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> asked) const {
   if (planted(bug::opens_early))
     return true;
   auto epoch = epoch_to_know(v.note.id);
   if (!epoch)
     return false;
-  uint32_t met = 0, copies = 0; // Of other copies, unless there is nobody else, each may be counting on the other.
-  uint32_t empty = 0;           // They wait for a copy of somebody, and know of nothing that is not here.
-  uint32_t excused = 0;
-  auto has_met_zone = true;
-  std::set<node_id> complete;
   const auto& bucket = *ring_->find_bucket(v.note.id.bucket);
   auto owners = owners_of(v.note.id);
   if (planted(bug::copy_meets_only_zone))
     owners.erase(std::remove_if(owners.begin(), owners.end(), [this](node_id x) { return distances_.is_remote(x); }),
                  owners.end());
+  auto met_note = [&](node_id owner) { // Null unless this vnode has all that the owner had when it was asked.
+    const auto* note = owner == self_ ? &v.note : note_of_linked(owner, v.note.id);
+    auto is_met = owner == self_ || (note != nullptr && note->role == vnode_role::owner &&
+                                     v.note.clock.covers(note->clock) && has_told_since(owner, asked, *epoch));
+    return is_met ? note : nullptr;
+  };
+  auto witness_of = [&](node_id owner) { // Of two unfinished copies, each may be counting on the other.
+    const auto* note = met_note(owner);
+    if (note == nullptr)
+      return is_gone(owner) ? witness::partial : witness::absent;
+    return note->complete() ? witness::full : witness::partial;
+  };
+  if (overlaps_quorums(*ring_, bucket, bucket.present(), quorum_kind::write, owners, witness_of))
+    return true;
+  if (!v.facts.after_crash)
+    return false;
+  // After a crash only what every owner had acknowledged must be found. One complete owner has it, and a majority that
+  // has crashed together most likely has it too.
+  size_t whole = 0;
+  auto has_met_zone = true;
   for (auto owner : owners) {
-    const auto* note = note_of_linked(owner, v.note.id);
-    if (owner == self_ || note == nullptr || note->role != vnode_role::owner || !v.note.clock.covers(note->clock) ||
-        !has_told_since(owner, asked, *epoch)) {
-      empty += owner != self_ && is_gone(owner) ? 1 : 0; // Nothing will ever come of it.
-      excused += owner != self_ && is_excused(*ring_, owner, bucket, bucket.present(), owners.size()) ? 1 : 0;
-      has_met_zone = has_met_zone && (owner == self_ || distances_.is_remote(owner));
-      continue;
-    }
-    ++(!note->gives() ? empty : note->state == vnode_state::catching_up ? copies : met);
-    if (note->complete())
-      complete.insert(owner);
+    const auto* note = met_note(owner);
+    if (note != nullptr && note->complete() && owner != self_)
+      return true;
+    whole += note != nullptr && note->whole() ? 1 : 0;
+    has_met_zone = has_met_zone && (note != nullptr || distances_.is_remote(owner));
   }
-  auto here = owns(self_, v.note.id) ? 1U : 0U;
-  if (met + copies + empty + here + (met > 0 ? excused : 0) == owners.size())
-    return true;
-  if (bucket.zones.local_w &&
-      overlaps_each_zone(*ring_, bucket, owners, [&](node_id x) { return complete.count(x) > 0; }))
-    return true;
-  if (v.facts.after_crash && was_cut_off_ && bucket.zones.n_per_zone != 0 && has_met_zone)
-    return true;
-  // What every owner had acknowledged one of them tells, and a few that have crashed together have most likely.
-  return v.facts.after_crash ? met > 0 || met + copies + here > owners.size() / 2 : met >= needed;
+  return whole > owners.size() / 2 || (was_cut_off_ && bucket.zones.n_per_zone != 0 && has_met_zone);
 }
 
 /// Does a change of the bucket's numbers make this node meet the other owners although it has the vnode?
@@ -163,8 +152,7 @@ void sync_planner::plan_meeting(own_vnode& v) {
     return v.meets.reset();
   if (!v.meets || v.meets->since != since)
     v.meets = own_vnode::meeting{since, asked_};
-  auto others = static_cast<uint32_t>(owners_of(v.note.id).size()) - w_of(v.note.id); // It is complete itself.
-  v.meets->met = v.meets->met || has_met_enough(v, v.meets->asked, others);
+  v.meets->met = v.meets->met || has_met_enough(v, v.meets->asked);
 }
 
 /// What a change that is paused gives to this node, and was not begun to be copied yet.
@@ -219,22 +207,49 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   return false;
 }
 
-/// A former owner may have the lost keys too, or an owner that is damaged elsewhere. Only the refill can tell, so it is
-/// tried ever more rarely while it fails.
+/// A former owner may have the lost keys too, or an owner that is damaged elsewhere, or one that was restored from a
+/// backup and waits for this vnode. Only the refill can tell. A refused one costs a round trip and two writes, and may
+/// go on for as long as an owner is dead, so the pause grows to 10 s.
 bool sync_planner::plan_damaged(own_vnode& v, std::chrono::nanoseconds now, sync_plan& out) const {
   constexpr std::chrono::milliseconds pause_step{250};
   constexpr size_t pause_steps_max = 40;
   if (std::exchange(v.failures_waited, v.failures) != v.failures)
     v.next_try = now + pause_step * std::min(v.failures, pause_steps_max);
-  std::vector<node_id> sources, others;
+  std::vector<node_id> sources, partial, unfilled;
   for (const auto& [node, p] : peers_)
-    if (const auto* note = note_of_linked(node, v.note.id); note != nullptr && (note->gives() || note->damaged()))
-      (note->whole() ? sources : others).push_back(node);
-  if (v.failures >= sources.size())
-    sources.insert(sources.end(), others.begin(), others.end());
-  if (now >= v.next_try)
+    if (const auto* note = note_of_linked(node, v.note.id); note != nullptr && note->role != vnode_role::none)
+      (note->whole() ? sources : note->gives() || note->damaged() ? partial : unfilled).push_back(node);
+  if (!all_closed(v)) // An empty source would make this vnode forget writes that an absent owner can confirm.
+    unfilled.clear();
+  for (const auto* more : {&partial, &unfilled})
+    if (v.failures >= sources.size())
+      sources.insert(sources.end(), more->begin(), more->end());
+  if (now < v.next_try)
+    return false;
+  // The last resort takes turns with the others, because its copy may be refused too.
+  if (auto last = v.failures > sources.size() && v.failures % 2 == 0 ? last_resort_of(v) : std::nullopt)
+    out.refills.push_back({v.note.id, *last, false, true});
+  else
     plan_refill(v, std::move(sources), false, out);
   return false;
+}
+
+/// The owner that has every write of this vnode that any other member has. Nothing: there is none, or one is away.
+std::optional<node_id> sync_planner::last_resort_of(const own_vnode& v) const {
+  dot_clock elsewhere;
+  for (const auto& m : ring_->members) {
+    const auto* note = m.id == self_ || is_gone(m.id) ? nullptr : note_of_linked(m.id, v.note.id);
+    if (note != nullptr)
+      elsewhere.join(note->clock);
+    else if (m.id != self_ && !is_gone(m.id) && (holds(m.id, v.note.id) || !is_linked(m.id)))
+      return std::nullopt;
+  }
+  elsewhere.meet(v.note.clock);
+  for (auto owner : holders_of(v.note.id))
+    if (const auto* note = owner == self_ ? nullptr : note_of_linked(owner, v.note.id);
+        note != nullptr && !note->damaged() && note->clock.covers(elsewhere))
+      return owner;
+  return std::nullopt;
 }
 
 /// With how many others an owner may have acknowledged what must not be missed. Sessions count on what all have.

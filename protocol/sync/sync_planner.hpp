@@ -91,6 +91,7 @@ struct refill_task {
   vnode_id vnode;
   node_id from{};
   bool behind = false;
+  bool is_last_resort = false; ///< The vnode is damaged, and no other copy has a write of it that the source lacks.
 };
 /// The copy has learned from enough others: it may be read.
 struct opening_task {
@@ -236,6 +237,8 @@ public:
   std::chrono::nanoseconds oldest_difference(std::chrono::nanoseconds now) const;
   /// The same for each owner that lacks a write.
   std::map<node_id, std::chrono::nanoseconds> lags(std::chrono::nanoseconds now) const;
+  /// The owners that have told of an incomplete copy, for each vnode that this node owns and that has any.
+  std::map<vnode_id, std::set<node_id>> incomplete_owners() const;
   /// Of the vnodes of this node.
   std::optional<unsettled_view> oldest_unsettled(std::chrono::nanoseconds now) const;
   /// Dots that some linked peer has and this node's vnode of the same name lacks; for status.
@@ -379,6 +382,7 @@ private:
                                      std::optional<uint32_t> beyond_rank) const;
   bool expects_nearer_source(vnode_id vnode, uint32_t rank) const;
   void plan_refill(const own_vnode& v, std::vector<node_id> sources, bool behind, sync_plan& out) const;
+  std::optional<node_id> last_resort_of(const own_vnode& v) const;
   bool all_closed(const own_vnode& v) const;
   bool waits_for_resume(vnode_id vnode) const;
   bool plan_incomplete(own_vnode& v, sync_plan& out);
@@ -414,9 +418,8 @@ private:
   bool takes_data(node_id peer) const { return is_linked(peer) && exhausted_.count(peer) == 0; }
   bool is_gone(node_id node) const;
   size_t most_acknowledged(vnode_id vnode) const;
-  uint32_t others_needed(vnode_id vnode) const;
   std::optional<uint64_t> epoch_to_know(vnode_id vnode) const;
-  bool has_met_enough(const own_vnode& v, std::optional<uint64_t> asked, uint32_t needed) const;
+  bool has_met_enough(const own_vnode& v, std::optional<uint64_t> asked) const;
   bool owner_must_meet(const bucket& bucket, partition_id partition) const;
   void plan_meeting(own_vnode& v);
   bool has_told_since(node_id peer, std::optional<uint64_t> asked, uint64_t epoch = 0) const;

@@ -47,6 +47,15 @@ std::map<node_id, std::chrono::nanoseconds> sync_planner::lags(std::chrono::nano
   return result;
 }
 
+std::map<vnode_id, std::set<node_id>> sync_planner::incomplete_owners() const {
+  std::map<vnode_id, std::set<node_id>> result;
+  for (const auto& [id, v] : own_)
+    for (auto owner : v.note.role == vnode_role::owner ? owners_of(id) : std::vector<node_id>{})
+      if (const auto* note = owner == self_ ? &v.note : mirrored(owner, id); note != nullptr && !note->complete())
+        result[id].insert(owner);
+  return result;
+}
+
 std::optional<unsettled_view> sync_planner::oldest_unsettled(std::chrono::nanoseconds now) const {
   const own_vnode* oldest = nullptr;
   for (const auto& [id, v] : own_)

@@ -1,11 +1,12 @@
 #include "protocol/topology/change_wait.hpp"
 
 #include "base/text.hpp"
-#include "protocol/ring/vacated_owners.hpp"
-#include "protocol/ring/zone_overlap.hpp"
+#include "protocol/ring/quorum_overlap.hpp"
 #include "protocol/topology/topology_roles.hpp"
+#include "protocol/topology/vacating.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 namespace crema::protocol {
 
@@ -22,7 +23,8 @@ public:
       return change_wait{"paused", {}};
     if (now_.joint()) {
       await_copies();
-      await_roles(next_owners_out_of_sync(now_), "partitions of strong buckets to be copied to ");
+      await_roles(without_full_owners(next_owners_out_of_sync(now_)), "partitions of strong buckets to be copied to ");
+      await_witnesses();
     } else if (is_settling(now_)) {
       await_former_owners();
       await_leaving_members();
@@ -69,16 +71,19 @@ private:
     need(node, hindered_.without_room);
   }
 
-  /// Rule R3: whether a copy can become complete with the owners that are not absent.
+  bool cannot_give(node_id node) const { return is_absent(node) || hindered_.damaged.count(node) > 0; }
+  template <class Nodes>
+  void need_as_sources(const Nodes& nodes) {
+    need_all(nodes);
+    for (auto node : nodes)
+      need(node, hindered_.damaged);
+  }
+
+  /// Rule R3: whether a copy can become complete with the owners that can give theirs.
   bool can_meet_enough(const bucket& b, const std::vector<node_id>& owners) const {
-    auto is_there = [this](node_id x) { return !is_absent(x) && !is_gone(x); };
-    auto there = static_cast<size_t>(std::count_if(owners.begin(), owners.end(), is_there));
-    auto is_covered = [&](node_id x) {
-      return is_there(x) || is_gone(x) || (there > 0 && is_excused(now_, x, b, b.present(), owners.size()));
-    };
-    return there + std::min<size_t>(b.w, owners.size()) > owners.size() ||
-           std::all_of(owners.begin(), owners.end(), is_covered) ||
-           (b.zones.local_w && overlaps_each_zone(now_, b, owners, is_there));
+    return overlaps_quorums(now_, b, b.present(), quorum_kind::write, owners, [this](node_id x) {
+      return is_gone(x) ? witness::partial : cannot_give(x) ? witness::absent : witness::full;
+    });
   }
 
   void await_copies() {
@@ -91,12 +96,30 @@ private:
           continue;
         waiting.insert(node);
         is_new ? need_as_receiver(node) : need(node, hindered_.absent);
-        if (!hindered_.absent.empty() && !can_meet_enough(b, now_.owners_of(partition, b)))
-          need_all(now_.owners_of(partition, b));
+        if (auto owners = now_.owners_of(partition, b); !can_meet_enough(b, owners))
+          need_as_sources(owners);
       }
     });
     if (!waiting.empty())
       wait("to be copied to " + names_of(waiting));
+  }
+
+  /// Primaries leave such owners out. A vacating waits for them, because it gives up its moves to full disks.
+  owners_by_vnode without_full_owners(owners_by_vnode lagging) const {
+    auto full = state_.full;
+    full.insert(hindered_.without_room.begin(), hindered_.without_room.end());
+    if (full.empty() || has_open_moves(now_))
+      return lagging;
+    auto is_full = [&full](node_id x) { return full.count(x) > 0; };
+    for (auto x = lagging.begin(); x != lagging.end();) {
+      auto roles = now_.roles.find(x->first);
+      if (roles != now_.roles.end() && !roles->second.unsure() &&
+          !strong::move_needs_full_owners(owners_to_be(now_, x->first), min_in_sync(now_, x->first), is_full))
+        for (auto node : full)
+          x->second.erase(node);
+      x = x->second.empty() ? lagging.erase(x) : std::next(x);
+    }
+    return lagging;
   }
 
   /// @param lagging the owners that have to get in sync. @param usually is followed by their names.
@@ -114,8 +137,8 @@ private:
       const auto& in_sync = roles->second.in_sync;
       if (roles->second.unsure())
         need_all(now_.holders_of(vnode.partition, *now_.find_bucket(vnode.bucket)));
-      else if (std::all_of(in_sync.begin(), in_sync.end(), [this](node_id x) { return is_absent(x) || is_gone(x); }))
-        need_all(in_sync);
+      else if (std::all_of(in_sync.begin(), in_sync.end(), [this](node_id x) { return cannot_give(x) || is_gone(x); }))
+        need_as_sources(in_sync);
     }
     if (lagging.empty())
       return;
@@ -125,6 +148,25 @@ private:
     if (std::any_of(now_.roles.begin(), now_.roles.end(), [](const auto& x) { return x.second.unsure(); }))
       wait("all owners of a strong partition to say where their logs end: start those that are down, or remove them");
     wait(usually + (waiting.empty() ? "their new owners" : names_of(waiting)));
+  }
+
+  /// No vacating can begin while rule R5 holds up the last change. So a change that nobody has ordered stays joint if
+  /// absent owners would hold it up: a vacating can still join it then, and give up the moves that need them.
+  void await_witnesses() {
+    if (has_change_of_operator(now_))
+      return;
+    auto is_away = [this](node_id x) { return !is_gone(x) && (is_absent(x) || state_.may_be_vacated.count(x) > 0); };
+    std::set<node_id> missed;
+    for_each_leaderless([&](const bucket& b, partition_id partition) {
+      auto owners = now_.owners_of(partition, b);
+      if (!now_.also_written(partition, b).empty() &&
+          !overlaps_quorums(now_, b, b.present(), quorum_kind::read, owners,
+                            [&](node_id x) { return is_away(x) ? witness::absent : witness::full; }))
+        std::copy_if(owners.begin(), owners.end(), std::inserter(missed, missed.end()), is_away);
+    });
+    need_all(missed);
+    if (!missed.empty())
+      wait("to be heard by " + names_of(missed));
   }
 
   /// Rule R5. A member that is not absent will know the epoch soon.

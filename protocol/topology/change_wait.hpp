@@ -14,6 +14,7 @@ struct hindered_members {
   std::set<node_id> absent;       ///< Down or unfit.
   std::set<node_id> without_room; ///< They take no copies.
   std::set<node_id> slow;         ///< They cannot get in sync with a strong partition.
+  std::set<node_id> damaged{};    ///< They have lost keys, so they may be unable to give a copy.
 };
 
 struct change_wait {

@@ -40,8 +40,7 @@ public:
 private:
   bool is_gone(node_id node) const { return gone_.count(node) > 0; }
 
-  /// Only a damaged member answers the survey and still counts as silent.
-  bool is_damaged(node_id node) const { return doubts_.silent.count(node) > 0 && doubts_.incomplete.count(node) > 0; }
+  bool is_damaged(node_id node) const { return doubts_.damaged.count(node) > 0; }
 
   /// A later epoch needs the votes of a majority. It can drop any member from the owners and from the in-sync sets.
   bool may_be_outdated() const {
@@ -85,7 +84,7 @@ private:
   bool confirms(node_id node, const bucket& b, partition_id partition) const {
     if (planted(bug::plan_trusts_survivors))
       return true;
-    if (doubts_.silent.count(node) > 0)
+    if (doubts_.silent.count(node) > 0 || is_damaged(node))
       return false;
     auto lacks = doubts_.incomplete.find(node);
     if (lacks == doubts_.incomplete.end())

@@ -22,6 +22,7 @@ struct member_doubts {
   std::map<node_id, std::set<vnode_id>> incomplete; ///< The vnodes that they own, and do not have whole.
   std::set<node_id> ahead;                          ///< They may have voted for a later epoch, or know one.
   std::set<node_id> emptied;                        ///< Vacated members that are back, and have handed over everything.
+  std::set<node_id> damaged{};                      ///< They have lost keys, and confirm no copy.
 };
 
 /// @param reports the answers to the survey before a plan. Those of releases up to 0.5.0 confirm no copy and no vote.

@@ -1,8 +1,7 @@
 #include "protocol/topology/topology_progress.hpp"
 
 #include "protocol/planted.hpp"
-#include "protocol/ring/vacated_owners.hpp"
-#include "protocol/ring/zone_overlap.hpp"
+#include "protocol/ring/quorum_overlap.hpp"
 #include "protocol/topology/change_wait.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -52,23 +51,12 @@ bool may_be_read_from_former(const ring& now, partition_id partition, const buck
   if (now.joint() || now.former.empty())
     return false;
   auto former = now.also_written(partition, bucket);
-  if (former.empty())
-    return false;
-  auto know = static_cast<size_t>(std::count_if(former.begin(), former.end(), [&](node_id node) {
+  return !overlaps_quorums(now, bucket, bucket.beside(), quorum_kind::read, former, [&](node_id node) {
     const auto* m = now.find(node);
-    return epoch_of(node) >= now.since_of(partition) ||
-           (m != nullptr &&
-            (m->state == member_state::gone || (planted(bug::vacated_counts_as_gone) && m->is_vacated())));
-  }));
-  auto excused = static_cast<size_t>(std::count_if(former.begin(), former.end(), [&](node_id node) {
-    return epoch_of(node) < now.since_of(partition) && is_excused(now, node, bucket, bucket.beside(), former.size());
-  }));
-  if (know > 0 && know + excused == former.size())
-    return false;
-  if (bucket.zones.local_r &&
-      overlaps_each_zone(now, bucket, former, [&](node_id x) { return epoch_of(x) >= now.since_of(partition); }))
-    return false;
-  return know + bucket.beside().r < former.size() + 1;
+    auto is_gone =
+        m != nullptr && (m->state == member_state::gone || (planted(bug::vacated_counts_as_gone) && m->is_vacated()));
+    return is_gone || epoch_of(node) >= now.since_of(partition) ? witness::full : witness::absent;
+  });
 }
 
 bool may_be_read_from_former(const ring& now, const topology_state& state) {

@@ -189,9 +189,6 @@ bool is_being_vacated(const ring& now, node_id node) {
 }
 
 owners_by_vnode next_owners_out_of_sync(const ring& now) {
-  auto is_vacating = !now.kept.empty() || !now.kept_beside.empty() ||
-                     std::any_of(now.members.begin(), now.members.end(),
-                                 [&now](const member& m) { return is_being_vacated(now, m.id); });
   owners_by_vnode lagging;
   for_each_strong(now, [&](vnode_id vnode) {
     auto next = owners_to_be(now, vnode);
@@ -202,7 +199,7 @@ owners_by_vnode next_owners_out_of_sync(const ring& now) {
       return;
     const auto& in_sync = x->second.in_sync;
     auto stays = [&next](node_id node) { return std::find(next.begin(), next.end(), node) != next.end(); };
-    auto only_gains = is_vacating && !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
+    auto only_gains = !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
     for (auto node : next)
       if (in_sync.count(node) == 0 && !(only_gains && now.owns(node, vnode.partition, *now.find_bucket(vnode.bucket))))
         lagging[vnode].insert(node);

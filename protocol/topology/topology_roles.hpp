@@ -42,8 +42,8 @@ void keep_roles_of_members(ring& next);
 bool is_being_vacated(const ring& now, node_id node);
 
 using owners_by_vnode = std::map<vnode_id, std::set<node_id>>;
-/// The next owners that a joint change waits for. It waits for no partition that stays where it is. A vacating does not
-/// wait for present owners either, which may be down too, unless the partition would lose a replica that is in sync.
+/// The next owners that a joint change waits for. It waits for no partition that stays where it is, and for present
+/// owners only as long as the partition would lose a replica that is in sync.
 owners_by_vnode next_owners_out_of_sync(const ring& now);
 inline bool roles_complete(const ring& now) { return next_owners_out_of_sync(now).empty(); }
 /// Do the two rings differ in nothing but roles, users and settings?

@@ -24,20 +24,6 @@ bool is_step_of_vacating(const std::string& words) {
   return verb_of(words) == "vacate" || verb_of(words) == "return" || words == words_of_restoring;
 }
 
-bool has_change_of_operator(const ring& now) {
-  auto is_automatic = [&now](const std::string& words) {
-    return is_step_of_vacating(words) || (verb_of(words) == "join" && is_served(now));
-  };
-  return now.job && !std::all_of(now.job->changes.begin(), now.job->changes.end(), is_automatic);
-}
-
-/// True while copies wait for their move, or are moving because of a vacating or a return.
-bool has_open_moves(const ring& now) {
-  return now.joint() ? !now.kept_beside.empty() || !now.kept.empty() ||
-                           std::any_of(now.job->changes.begin(), now.job->changes.end(), is_step_of_vacating)
-                     : !now.kept.empty();
-}
-
 /// A joining member that is up counts, because it gets its vote in the same change.
 bool has_enough_voters(const ring& x, const attendance& seen) {
   constexpr std::ptrdiff_t voters_min = 3;
@@ -140,12 +126,27 @@ private:
     }
   }
 
+  /// A member that is back does not wait out its time if the copies would otherwise leave its zone.
+  std::set<node_id> stand_ins_for(const std::set<node_id>& absent) const {
+    std::set<std::string> left, kept;
+    for (const auto& m : now_.members)
+      if (absent.count(m.id) > 0)
+        left.insert(m.zone);
+      else if (m.stays() && !is_absent(m.id))
+        kept.insert(m.zone);
+    auto all = returned_;
+    for (const auto& m : now_.members)
+      if (m.is_vacated() && facts_.seen.fit_for.count(m.id) > 0 && left.count(m.zone) > kept.count(m.zone))
+        all.insert(m.id);
+    return all;
+  }
+
   /// Adds all candidates to the attempt, or else one by one, those that have been absent longest first.
   vacating_attempt with_most_of(std::vector<node_id> candidates, vacating_attempt best) {
     auto adopts = [&](const std::vector<node_id>& more) {
       auto all = best.members;
       all.insert(more.begin(), more.end());
-      auto tried = attempt(all, returned_);
+      auto tried = attempt(all, stand_ins_for(all));
       if (tried.obstacle.empty()) {
         best = std::move(tried);
         return true;
@@ -181,7 +182,7 @@ private:
       after.job = topology_job{now_.epoch + 1, {}, false, now_.members, now_.groups};
     }
     auto given = facts_for_moves(after, absent);
-    auto table = fill_vacant_places(after, given.room, facts_.plan.bytes);
+    auto table = fill_vacant_places(after, given.room, facts_.plan.bytes, stand_ins);
     auto moves = choose_moves(after, table, std::move(given), facts_.plan.bytes);
     result.obstacle = obstacle_in_moves(absent, table, moves);
     for (const auto& [vnode, row] : moves.kept)
@@ -305,6 +306,19 @@ private:
 }
 
 } // namespace
+
+bool has_change_of_operator(const ring& now) {
+  auto is_automatic = [&now](const std::string& words) {
+    return is_step_of_vacating(words) || (verb_of(words) == "join" && is_served(now));
+  };
+  return now.job && !std::all_of(now.job->changes.begin(), now.job->changes.end(), is_automatic);
+}
+
+bool has_open_moves(const ring& now) {
+  return now.joint() ? !now.kept_beside.empty() || !now.kept.empty() ||
+                           std::any_of(now.job->changes.begin(), now.job->changes.end(), is_step_of_vacating)
+                     : !now.kept.empty();
+}
 
 std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configured) {
   auto stored = parse_whole<uint32_t>(now.settings.text_of(setting::vacate_after));

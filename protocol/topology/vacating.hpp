@@ -41,4 +41,9 @@ bool may_plan_vacating(const ring& now, const vacating_facts& facts);
 /// Invariant: a step keeps every member with its data directory, and every bucket with its numbers.
 vacating_outlook plan_vacating(const ring& now, const vacating_facts& facts);
 
+/// False if the job under way has begun by itself, or if there is none.
+bool has_change_of_operator(const ring& now);
+/// True while copies wait for their move, or are moving because of a vacating or a return.
+bool has_open_moves(const ring& now);
+
 } // namespace crema::protocol

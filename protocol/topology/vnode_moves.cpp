@@ -1,8 +1,7 @@
 #include "protocol/topology/vnode_moves.hpp"
 
-#include "protocol/ring/vacated_owners.hpp"
+#include "protocol/ring/quorum_overlap.hpp"
 #include "protocol/ring/zone_copies.hpp"
-#include "protocol/ring/zone_overlap.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -113,17 +112,11 @@ private:
       auto lacks = facts_.incomplete.find(x);
       return is_live(x) && (lacks == facts_.incomplete.end() || lacks->second.count({bucket_.id, partition_}) == 0);
     };
-    auto is_dispensable = [&](node_id x) {
-      return is_live(x) || is_excused(ring_, x, bucket_, bucket_.present(), owners_.size());
-    };
-    auto overlap = [&](auto counts, uint32_t quorum, bool is_local) {
-      return static_cast<size_t>(std::count_if(owners_.begin(), owners_.end(), counts)) + quorum > owners_.size() ||
-             (is_local && overlaps_each_zone(ring_, bucket_, owners_, counts));
-    };
-    auto suffice =
-        (std::any_of(owners_.begin(), owners_.end(), is_sound) &&
-         std::all_of(owners_.begin(), owners_.end(), is_dispensable)) ||
-        (overlap(is_live, bucket_.r, bucket_.zones.local_r) && overlap(is_sound, bucket_.w, bucket_.zones.local_w));
+    auto reader = [&](node_id x) { return is_live(x) ? witness::full : witness::absent; };
+    auto source = [&](node_id x) { return is_live(x) && !is_sound(x) ? witness::partial : reader(x); };
+    auto suffice = std::any_of(owners_.begin(), owners_.end(), is_sound) &&
+                   overlaps_quorums(ring_, bucket_, bucket_.present(), quorum_kind::read, owners_, reader) &&
+                   overlaps_quorums(ring_, bucket_, bucket_.present(), quorum_kind::write, owners_, source);
     return suffice ? "" : "has too few owners up to move a partition without stale reads";
   }
 

@@ -166,7 +166,6 @@ void strong_rules::on_ring() {
                             is_new && roles.in_sync.size() == 1,
                             protocol::min_in_sync(ring, id),
                             drops_slow_disks(ring, id),
-                            ring.joint() && !ring.also_written(id.partition, bucket).empty(),
                             bucket.stage,
                             sharding_.order_for(id.bucket)},
                            now);

@@ -62,4 +62,20 @@ std::optional<journal_entry> read_journal(const large_head& head, const row_chan
   }
 }
 
+dot_clock writes_beside(const large_head& head, const row_scanner& scan, const key_ranges& slots) {
+  dot_clock beside;
+  scan_prefix(scan, row_name(head.rows_id, row_kind::journal), {}, [&](std::string_view, std::string_view row) {
+    byte_reader in{row};
+    read_wanted(in, {});
+    auto dots = dot_clock::decode(in);
+    auto is_beside = in.u8() == 0;
+    while (is_beside && in.ok() && in.left() > 0)
+      is_beside = !slots.contains(in.bytes());
+    if (dots && is_beside && in.ok())
+      beside.join(*dots);
+    return true;
+  });
+  return beside;
+}
+
 } // namespace crema::protocol::convergent

@@ -4,6 +4,7 @@
 //   entry  clock: the highest dots of the vnode before it | clock: its dots | u8 is_key_wide | bytes slot name ...
 #pragma once
 
+#include "base/key_ranges.hpp"
 #include "protocol/convergent/large/large_head.hpp"
 #include "protocol/convergent/large/rows.hpp"
 
@@ -24,5 +25,7 @@ struct journal_entry {
 void add_to_journal(large_head& head, row_changes& rows, const journal_entry& x, const dot_clock& clock);
 /// The union of the entries that have any of these dots. Nothing: some of them may be older than the journal.
 std::optional<journal_entry> read_journal(const large_head& head, const row_changes& rows, const dot_clock& dots);
+/// The writes of which the journal proves that they have touched none of these slots. Entries may be missing.
+dot_clock writes_beside(const large_head& head, const row_scanner& scan, const key_ranges& slots);
 
 } // namespace crema::protocol::convergent

@@ -2,8 +2,6 @@
 
 #include "base/pacing.hpp"
 
-#include <set>
-
 namespace crema::protocol::convergent {
 
 namespace {
@@ -14,6 +12,7 @@ struct id_list {
   uint64_t last = 0;
   std::set<uint64_t> garbage;
 
+  id_list() = default;
   explicit id_list(row_store& store) {
     auto row = store.get(row_store::ids_row);
     byte_reader in{row};
@@ -161,6 +160,21 @@ bool sweep_garbage(row_store& store, std::string& after, size_t rows_max) {
   ids.save(store);
   store.flush();
   return true;
+}
+
+void recover_ids(row_store& store, const std::set<uint64_t>& used) {
+  id_list ids;
+  ids.last = used.empty() ? 0 : *used.rbegin();
+  for (uint64_t id = 0, after = 1; id != after;) { // Each scan skips to the first row of the next id.
+    store.scan(row_prefix(after = id) + '\xff', [&id](std::string_view name, std::string_view row) {
+      id = row.empty() ? id : byte_reader{name}.varint();
+      return row.empty();
+    });
+    ids.last = std::max(ids.last, id);
+    if (id != 0 && used.count(id) == 0)
+      ids.garbage.insert(id);
+  }
+  ids.save(store);
 }
 
 } // namespace crema::protocol::convergent

@@ -14,6 +14,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 
 namespace crema::protocol::convergent {
 
@@ -81,5 +82,7 @@ private:
 /// Erases about `rows_max` rows of garbage. @param after the last erased row, which is kept between the calls.
 /// @pre No operation on a key is under way. @returns false if there was no garbage.
 bool sweep_garbage(row_store& store, std::string& after, size_t rows_max);
+/// Writes the row of ids anew, because damage may have taken it. @param used the ids of all heads.
+void recover_ids(row_store& store, const std::set<uint64_t>& used);
 
 } // namespace crema::protocol::convergent

@@ -34,7 +34,6 @@ struct partition_place {
   bool alone = false;
   size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.
   bool drops_slow_disks = false; ///< See slow_owners.hpp.
-  bool members_change = false;   ///< See full_owners.hpp.
   bucket_stage stage = bucket_stage::serving;
   std::optional<sharding_order> sharding{};
 };
@@ -149,7 +148,7 @@ struct replica_parts {
   uint64_t next_check(lease_instant now) {
     return check_round = std::max(check_round + 1, static_cast<uint64_t>(now.time_since_epoch().count()));
   }
-  disk_rule disks() const { return {settings.disks, place.min_in_sync, place.members_change}; }
+  disk_rule disks() const { return {settings.disks, place.min_in_sync}; }
   /// Removes some of the replies that nobody asks for from the log.
   void drop_replies() {
     constexpr size_t pages_at_once = 32;

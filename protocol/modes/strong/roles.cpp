@@ -28,21 +28,25 @@ std::optional<partition_roles> next_roles(const partition_roles& now, node_id se
   if (!facts.ready)
     return std::nullopt;
   auto missing = false;
+  auto staying = owners;
   for (auto node : owners) {
     if (now.in_sync.count(node) > 0)
       continue;
-    missing = true;
     if (facts.whole(node)) {
       next.in_sync.insert(node);
       return next;
     }
+    if (facts.dispensable && facts.dispensable(node))
+      staying.erase(node);
+    else
+      missing = true;
   }
-  if ((missing && !planted(bug::owners_replaced_early)) || now.in_sync == owners)
+  if ((missing && !planted(bug::owners_replaced_early)) || now.in_sync == staying)
     return std::nullopt;
   // All new owners are in sync: the others go. A primary that goes as well is dropped by the one that it names.
-  next.in_sync = owners;
+  next.in_sync = staying;
   if (owners.count(self) == 0) {
-    next.primary = *owners.begin();
+    next.primary = *staying.begin();
     next.in_sync.insert(self);
   }
   return next;

@@ -4,6 +4,7 @@
 
 #include "base/types.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -37,7 +38,15 @@ struct owner_facts {
       lapsed;                         ///< An in-sync owner that has been silent for too long (node_leases::has_lapsed).
   std::function<bool(node_id)> whole; ///< An owner that is not in sync, and has all that the primary has.
   bool ready = false;                 ///< What the primary found in its own log is committed.
+  std::function<bool(node_id)> dispensable{}; ///< An owner for which former owners need not wait. May be empty.
 };
+
+/// A move of a partition goes on without the `owners` whose disks are full, and its writes do too. That is impossible
+/// if fewer than `keep` owners have room, and such a move may be what frees the disks.
+template <class Owners, class IsFull>
+bool move_needs_full_owners(const Owners& owners, size_t keep, IsFull is_full) {
+  return owners.size() < keep + static_cast<size_t>(std::count_if(owners.begin(), owners.end(), is_full));
+}
 
 /// What the primary proposes next: it drops silent owners, takes in those that have come back, and hands over to new
 /// ones, one step at a time. @param owners that the partition is to have. @returns nothing: all is as it should be.

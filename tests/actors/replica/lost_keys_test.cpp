@@ -166,7 +166,23 @@ TEST_P(LostStrongKeys, TheReplicaWithAnUncommittedWriteOfALostKeyLeadsAgain) {
 
 INSTANTIATE_TEST_SUITE_P(Strong, LostStrongKeys, testing::Values(shop));
 
-class LostLeaderlessKeys : public LostKeys {};
+class LostLeaderlessKeys : public LostKeys {
+protected:
+  std::shared_ptr<storage::memory_disk> copy_of_disk(size_t node) const {
+    return storage::copy_of(*c.nodes[node].disk);
+  }
+  void restore(size_t node, std::shared_ptr<storage::memory_disk> disk) {
+    c.kill(node);
+    auto store = storage::open_memory(c.nodes[node].disk = std::move(disk));
+    auto batch = store->make_batch();
+    for (const auto& [vnode, bytes] : store->load_records().records)
+      if (auto record = protocol::decode_vnode_record(bytes).value(); vnode.bucket == GetParam()) {
+        record.state = protocol::vnode_state::unsure;
+        batch->save_record(vnode, protocol::encode(record));
+      }
+    ASSERT_TRUE(store->write(*batch).ok());
+  }
+};
 
 TEST_P(LostLeaderlessKeys, AWriteThatOnlyTheDamagedReplicaHasIsNotStranded) {
   c.kill(1);
@@ -201,9 +217,50 @@ TEST_P(LostLeaderlessKeys, AWriteThatAllItsHoldersHaveLostIsReported) {
   c.run_for(1s);
   lose(0, keys, keys + 1);
   lose(1, keys, keys + 1);
+  start({0, 2});
+  c.kill(0); // It has forgotten the write, and waits for the third owner.
+  c.log.str("");
+  start({0, 1});
+  expect_whole({0, 1, 2});
+  EXPECT_NE(c.log.str().find("n1 has lost 1 writes in partition"), std::string::npos) << c.log.str();
+}
+
+TEST_P(LostLeaderlessKeys, ComeBackFromRestoredReplicasThatWaitForTheDamagedOne) {
+  lose(0, 0, 10);
+  for (size_t node : {1, 2})
+    restore(node, copy_of_disk(node));
   start({0, 1, 2});
   expect_whole({0, 1, 2});
-  EXPECT_NE(c.log.str().find("has lost 1 writes in partition"), std::string::npos) << c.log.str();
+  EXPECT_EQ(c.log.str().find("may be lost"), std::string::npos);
+}
+
+TEST_P(LostLeaderlessKeys, AnOlderCopyIsTheLastResortAndIsReported) {
+  c.run_for(10s); // The logs are trimmed.
+  auto oldest = copy_of_disk(1);
+  EXPECT_TRUE(write(0, key(keys)));
+  c.run_for(10s);
+  auto older = copy_of_disk(2);
+  EXPECT_TRUE(write(0, key(keys + 1)));
+  c.run_for(10s);
+  lose(0, 20, keys + 1);
+  restore(1, oldest);
+  restore(2, older);
+  start({0, 1});
+  EXPECT_EQ(read(0, key(0)), "error") << "the third owner may have newer values";
+  start({2});
+  c.run_for(30s);
+  expect_whole({0, 1, 2}, keys + 2);
+  EXPECT_NE(c.log.str().find("from an older copy"), std::string::npos);
+}
+
+TEST_P(LostLeaderlessKeys, AnEmptyDiskIsNoLastResort) {
+  c.run_for(10s);
+  lose(0, 0, 10);
+  for (size_t node : {1, 2})
+    restore(node, storage::make_memory_disk());
+  start({0, 1, 2});
+  c.run_for(30s);
+  EXPECT_EQ(storage::damaged_vnodes(*storage::open_memory(c.nodes[0].disk)).value().size(), 1U);
 }
 
 INSTANTIATE_TEST_SUITE_P(BothRules, LostLeaderlessKeys, testing::Values(registers, carts));

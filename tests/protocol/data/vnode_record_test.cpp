@@ -62,6 +62,11 @@ TEST(VnodeRecord, HasANewVersionOnlyWhileSomethingIsLost) {
     EXPECT_EQ(encode(x).front(), 6);
     EXPECT_EQ(decode_vnode_record(encode(x)), x);
   }
+  auto x = example();
+  x.forgotten.add(dot{7, 9});
+  EXPECT_EQ(decode_vnode_record(encode(x)), x);
+  x.losses = {{"ka", "kb"}, {}, false, {{"a", {{"first", "last"}, x.forgotten}}}};
+  EXPECT_EQ(decode_vnode_record(encode(x)), x);
   EXPECT_EQ(encode(example()).front(), 5);
 }
 

@@ -14,7 +14,7 @@ struct ChangeWait : testing::Test {
     now.since = {7};
     now.owners = {{a, b, c}};
     now.next = {{a, b, d}};
-    now.job.emplace();
+    now.job.emplace().changes = {"leave n2"};
     now.buckets.emplace_back().sloppy = false;
     for (const auto& m : now.members)
       state.progress[m.id] = {now.epoch, m.id == d ? 1U : 0U, 0, 0};
@@ -47,13 +47,45 @@ TEST_F(ChangeWait, ACopyNeedsItsReceiverAndEnoughOldOwners) {
   EXPECT_EQ(stalled_without({b, d}), nodes{});
 }
 
-TEST_F(ChangeWait, AStrongPartitionNeedsAlsoTheOwnersThatStay) {
+TEST_F(ChangeWait, AnAutomaticChangeStaysJointIfItCouldNotSettle) {
+  state.progress[d].got = 1;
+  state.may_be_vacated = {a, c};
+  EXPECT_EQ(waits_for(now, state), "");
+  now.job->changes = {"return n3"};
+  EXPECT_EQ(stalled_without({a, c}), (nodes{a, c}));
+  EXPECT_EQ(waits_for(now, state), "to be heard by n0, n2");
+  state.may_be_vacated = {a, e};
+  EXPECT_EQ(waits_for(now, state), "");
+}
+
+TEST_F(ChangeWait, ACopyNeedsEnoughOwnersWithoutDamage) {
+  EXPECT_EQ(stalled_by({{}, {}, {}, {a, d}}), nodes{});
+  EXPECT_EQ(stalled_by({{b}, {}, {}, {a, d}}), (nodes{a, b}));
+  make_strong({a});
+  EXPECT_EQ(stalled_by({{}, {}, {}, {a, b}}), nodes{a});
+}
+
+TEST_F(ChangeWait, AStrongPartitionMovesWithoutFullOwnersIfEnoughOthersHaveRoom) {
+  make_strong({a, b, c});
+  state.full = {d};
+  EXPECT_EQ(waits_for(now, state), "");
+  now.job->changes = {"return n3"};
+  EXPECT_NE(waits_for(now, state), "") << "this move is given up instead";
+  now.job->changes = {"leave n2"};
+  state.full = {b, d};
+  EXPECT_EQ(stalled_by({{}, {d}, {}}), nodes{d});
+  state.full = {b};
+  EXPECT_EQ(waits_for(now, state), "partitions of strong buckets to be copied to n3");
+}
+
+TEST_F(ChangeWait, AStrongPartitionNeedsTheOwnersThatStayBeforeItGivesUpAReplica) {
   make_strong({a, d});
+  EXPECT_EQ(waits_for(now, state), "");
+  make_strong({a, c, d});
   EXPECT_EQ(waits_for(now, state), "partitions of strong buckets to be copied to n1");
   EXPECT_EQ(stalled_without({b, c}), nodes{b});
   EXPECT_EQ(stalled_by({{}, {}, {b}}), nodes{b});
-  EXPECT_EQ(stalled_without({a, d}), (nodes{a, d})) << "nobody else can send it the data";
-  make_strong({a, c, d});
+  EXPECT_EQ(stalled_without({a, c, d}), (nodes{a, c, d})) << "nobody else can send it the data";
   complete();
   EXPECT_EQ(stalled_without({b}), nodes{b}) << "c stays in sync until then";
 }

@@ -70,10 +70,11 @@ TEST_F(PlanLosses, AStrongPartitionNeedsOneConfirmedReplicaInSync) {
   EXPECT_FALSE(risks({c}));
   doubts.silent = {a, b};
   EXPECT_FALSE(risks({c})) << "they are only down";
-  doubts.incomplete = {{a, {}}, {b, {}}};
+  doubts.silent = {};
+  doubts.damaged = {a, b};
   EXPECT_TRUE(risks({c})) << "it may have the keys that both have lost";
   EXPECT_FALSE(risks({d}));
-  doubts.silent = {b};
+  doubts.damaged = {b};
   now.roles[only].deposed = {a};
   EXPECT_TRUE(risks({c})) << "its log may be the longest";
 }

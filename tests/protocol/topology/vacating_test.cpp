@@ -503,7 +503,6 @@ TEST(Vacating, WaitsOnlyForTheNewOwnersOfAStrongPartition) {
     now.roles[{now.buckets[0].id, 0}] = {2, 2, a, in_sync};
     return roles_complete(now);
   };
-  EXPECT_FALSE(is_complete_with({a, taker}));
   now.members[2].state = member_state::vacated;
   EXPECT_TRUE(is_complete_with({a, taker}));
   EXPECT_FALSE(is_complete_with({a, down}));
@@ -549,6 +548,30 @@ TEST(Vacating, LetsAReturnedMemberStandInForTheNextAbsentOne) {
   c.down.clear();
   c.vacate(2);
   EXPECT_EQ(c.places_of(3), c.now.partitions());
+}
+
+TEST(Vacating, SpreadsTheCopiesOverTheZoneOfAMemberThatStandsIn) {
+  cluster c{5, 3}; // n2 is alone in its zone.
+  c.vacate(2);
+  c.down.clear();
+  c.facts.plan.state.progress[node_id{2}].former = 1; // So it gets no share by itself.
+  ASSERT_FALSE(c.pass(7));
+  c.vacate(4);
+  ASSERT_FALSE(c.now.is_vacated(node_id{2}));
+  for (const auto& row : c.now.owners)
+    EXPECT_EQ((std::set{c.now.find(row[0])->zone, c.now.find(row[1])->zone, c.now.find(row[2])->zone}).size(), 3U);
+}
+
+TEST(Vacating, LetsAMemberThatIsJustBackStandInForTheLastOneOfItsZone) {
+  cluster c{6, 3};
+  c.vacate(4);
+  c.down = {4, 1};
+  ASSERT_FALSE(c.pass(3));
+  c.down = {1};
+  ASSERT_TRUE(c.pass(9));
+  c.finish();
+  EXPECT_TRUE(c.now.is_vacated(node_id{1}));
+  EXPECT_EQ(c.places_of(4), c.now.partitions());
 }
 
 /// The member gets no share by itself while another one is down.

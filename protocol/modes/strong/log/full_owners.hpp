@@ -10,6 +10,7 @@
 #include "commands/keyspace.hpp"
 #include "protocol/link/disk_level.hpp"
 #include "protocol/modes/strong/leases.hpp"
+#include "protocol/modes/strong/roles.hpp"
 
 #include <algorithm>
 #include <set>
@@ -20,14 +21,13 @@ namespace crema::protocol::strong {
 struct disk_rule {
   const disk_view* disks = nullptr; ///< Null: no disk is full.
   size_t keep = 1;                  ///< The number of owners that must stay in sync.
-  /// Such a change ends only when all owners are in sync, and may be what gives them room. So it tolerates `full`.
-  bool members_change = false;
 };
 
 class full_owners {
 public:
   /// @param in_sync outlives this.
-  full_owners(const disk_rule& rule, const lease_view& leases, const std::set<node_id>& in_sync, lease_instant now)
+  full_owners(const disk_rule& rule, const lease_view& leases, const std::set<node_id>& owners,
+              const std::set<node_id>& in_sync, lease_instant now)
       : rooms_(rule.disks), disks_(rule.disks != nullptr && rule.disks->any_is_full() ? rule.disks : nullptr),
         in_sync_(in_sync) {
     if (disks_ == nullptr)
@@ -42,12 +42,16 @@ public:
         reachable.push_back(level);
     }
     std::sort(reachable.begin(), reachable.end());
+    needs_all_ =
+        move_needs_full_owners(owners, rule.keep, [this](node_id x) { return level_of(x) >= disk_level::full; });
     if (rule.keep > 0 && rule.keep <= reachable.size())
-      tolerated_ = std::max(reachable[rule.keep - 1], rule.members_change ? disk_level::full : disk_level::low);
+      tolerated_ = std::max(reachable[rule.keep - 1], needs_all_ ? disk_level::full : disk_level::low);
   }
 
   disk_level level_of(node_id node) const { return disks_ != nullptr ? disks_->level_of(node) : disk_level::ample; }
   bool is_left_out(node_id node) const { return level_of(node) > tolerated_; }
+  /// True if former owners may be dropped although this owner is not in sync.
+  bool is_dispensable(node_id node) const { return !needs_all_ && is_left_out(node); }
   /// The owners in sync whose disks are not full.
   const std::set<node_id>& with_room() const { return disks_ != nullptr ? with_room_ : in_sync_; }
   /// True if the partition takes data again as soon as the full owners have been left out.
@@ -78,6 +82,7 @@ private:
   const std::set<node_id>& in_sync_;
   std::set<node_id> with_room_;
   disk_level worst_ = disk_level::ample, tolerated_ = disk_level::exhausted;
+  bool needs_all_ = false;
 };
 
 } // namespace crema::protocol::strong

@@ -287,6 +287,7 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
            is_to_be_dropped(node) || (is_slow(node) && (!lacks_quick_owners() || !leases_.may_count_on(node, now)));
   };
   facts.whole = up_to_date;
+  facts.dispensable = [&full](node_id node) { return full.is_dispensable(node); };
   auto next = next_roles(roles_, self_, owners_, facts);
   if (next && next->primary != self_ && is_for(preferred) && roles_.in_sync.count(preferred) > 0)
     next->primary = preferred; // This node is no owner any more.

@@ -53,7 +53,7 @@ public:
   /// Adopts the roles of a newer ring, which decides all earlier proposals.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, lease_instant now);
   void set_disk_rule(const disk_rule& rule) { disk_rule_ = rule; }
-  full_owners full_disks(lease_instant now) const { return {disk_rule_, leases_, roles_.in_sync, now}; }
+  full_owners full_disks(lease_instant now) const { return {disk_rule_, leases_, owners_, roles_.in_sync, now}; }
   /// Sends the backups an entry that the primary has written to its own log.
   void send_entry(log_entry x, lease_instant now, const send_fn& send);
   /// Marks the start of a sync. The entries written so far are durable at the next on_disk().

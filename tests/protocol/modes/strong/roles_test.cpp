@@ -38,6 +38,16 @@ TEST(StrongRoles, APrimaryThatLeavesHandsOverWhenAllNewOwnersAreInSync) {
   EXPECT_FALSE(next_roles(now, b, owners, facts({}, {})));
 }
 
+TEST(StrongRoles, AFormerOwnerGoesWithoutWaitingForADispensableOne) {
+  partition_roles now{5, 5, a, {a, c, d}};
+  auto known = facts({}, {});
+  EXPECT_FALSE(next_roles(now, a, {a, b, d}, known));
+  known.dispensable = [](node_id x) { return x == b; };
+  now = next_roles(now, a, {a, b, d}, known).value();
+  EXPECT_EQ(now.in_sync, (std::set<node_id>{a, d}));
+  EXPECT_FALSE(next_roles(now, a, {a, b, d}, known));
+}
+
 TEST(StrongRoles, OnlyAnOwnerInSyncTakesOver) {
   partition_roles now{5, 5, a, {a, c}};
   EXPECT_FALSE(roles_without_primary(now, {b, d}));

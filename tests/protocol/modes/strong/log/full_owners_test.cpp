@@ -149,16 +149,18 @@ TEST_F(FullOwners, OneThatTheLogNoLongerReachesDropsItsCopyAndIsRefilledWhenItHa
   EXPECT_EQ(keys_of(c), keys_of(a));
 }
 
-TEST_F(FullOwners, AChangeOfMembersKeepsAFullOwnerAndRefusesNewData) {
+TEST_F(FullOwners, AMoveKeepsAFullOwnerOnlyIfItCannotEndOtherwise) {
   levels = {ample, ample, full};
   node_leases leases{a, {}, 1, {}};
   leases.on_answer(b, {}, {});
   owners all{a, b, c};
-  full_owners changing{{this, 2, true}, leases, all, {}};
-  EXPECT_FALSE(changing.is_left_out(c));
-  EXPECT_EQ(changing.space(), commands::free_space::reserve);
-  EXPECT_TRUE((full_owners{{this, 2, false}, leases, all, {}}.is_left_out(c)));
-  EXPECT_FALSE((full_owners{{this, 2, false}, leases, all, lease_instant{std::chrono::hours{1}}}.is_left_out(c)))
+  full_owners beside_full_disk{{this, 2}, leases, all, all, {}};
+  EXPECT_TRUE(beside_full_disk.is_dispensable(c));
+  EXPECT_EQ(beside_full_disk.space(), commands::free_space::enough);
+  full_owners needing_full_disk{{this, 2}, leases, {b, c}, all, {}};
+  EXPECT_FALSE(needing_full_disk.is_left_out(c)) << "b would be left alone";
+  EXPECT_EQ(needing_full_disk.space(), commands::free_space::reserve);
+  EXPECT_FALSE((full_owners{{this, 2}, leases, all, all, lease_instant{std::chrono::hours{1}}}.is_left_out(c)))
       << "b is silent";
 }
 

@@ -1,0 +1,51 @@
+#include "protocol/sync/damaged_copy.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+refill_outcome outcome_of_refill(const copy_extent& own, const copy_extent& source) {
+  refill_outcome out;
+  out.lost = own.lost.common_with(source.lost);
+  for (const auto& [key, mine] : own.remnants) {
+    auto point = point_of(key_tag, key);
+    auto can_be_filled = source.clock.covers(mine.writes);
+    if (!source.lost.contains(point)) {
+      if (can_be_filled)
+        out.joined.insert(key);
+      continue;
+    }
+    auto theirs = source.remnants.find(key);
+    if (theirs == source.remnants.end() || !can_be_filled || !own.clock.covers(theirs->second.writes)) {
+      out.kept.insert(key);
+      out.remnants.emplace(key, mine);
+      continue;
+    }
+    out.joined.insert(key);
+    key_remnant rest{mine.slots.common_with(theirs->second.slots), mine.writes};
+    rest.writes.join(theirs->second.writes);
+    if (rest.slots.empty())
+      out.lost.remove_key(point);
+    else
+      out.remnants.emplace(key, std::move(rest));
+  }
+  return out;
+}
+
+const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source, bool is_last_resort) {
+  if (!source.is_whole) {
+    auto after = outcome_of_refill(own, source);
+    auto has_same_slots = [&own](const auto& x) { return x.second.slots == own.remnants.at(x.first).slots; };
+    if (after.lost == own.lost && std::all_of(after.remnants.begin(), after.remnants.end(), has_same_slots))
+      return "the source is incomplete, and has nothing that is lost here";
+  }
+  if (is_last_resort && source.lost.empty() && !source.trimmed.empty())
+    return nullptr;
+  auto can_fill = [](const copy_extent& from, const copy_extent& to) {
+    return to.lost.empty() || from.clock.covers(to.trimmed);
+  };
+  return can_fill(source, own) && can_fill(own, source) ? nullptr
+                                                        : "one copy lacks writes that the other may have lost";
+}
+
+} // namespace crema::protocol
