@@ -227,7 +227,9 @@ void add_disks(const node_state& st, nlohmann::json& status, std::map<std::strin
       warnings.push_back(fmt::format("the disk of {} {}", m.name, in_words(level)));
   }
   if (!warnings.empty())
-    status["disks"] = fmt::format("{}: delete keys, or add disk space", fmt::join(warnings, "; "));
+    status["disks"] =
+        fmt::format("{}: delete keys, or add disk space. A repair or a rebuild leaves old files in damaged/",
+                    fmt::join(warnings, "; "));
   auto own = st.env->shared->disks.own_state();
   counters["disk_level"] = static_cast<uint64_t>(own.level);
   counters["disk_room_bytes"] = own.room;
@@ -275,6 +277,14 @@ void add_incidents(const node_state& st, nlohmann::json& status) {
       status["incidents"].push_back(
           {{"name", m.name}, {"repairs_24h", x.repairs}, {"restarts_1h", x.restarts}, {"damage", x.damage}});
   }
+}
+
+/// Takes incomplete copies out of the live ones. @param ring the ring from which `status` was made.
+void discount_copies(nlohmann::json& status, const protocol::ring& ring, const protocol::node_facts& facts,
+                     const stats& s) {
+  size_t index = 0;
+  for (const auto& b : protocol::listed_buckets(ring))
+    status["buckets"][index++]["copies_live"] = protocol::count_copies(ring, b, facts, s.incomplete).live;
 }
 
 /// Adds how far each zone is behind, and what the loss of a zone would stop. @param s from the handoff actor.
@@ -387,19 +397,21 @@ std::string cure_of_stall(const node_state& st) {
   if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty())
     return cure;
   const auto& leases = st.env->shared->leases;
-  protocol::hindered_members hindered{{}, st.facts.exhausted, {}};
+  protocol::hindered_members hindered{{}, st.facts.exhausted, {}, st.facts.damaged};
   for (const auto& m : ring.members)
     if (!is_up(m.id) || !st.facts.fault_of(m.id).empty())
       hindered.absent.insert(m.id);
     else if (leases.sync_times_of(m.id).held.count() > 0 ||
              (m.id != st.env->self && leases.pace_of(m.id).peer >= protocol::peer_pace::slow))
       hindered.slow.insert(m.id);
-  if (hindered.absent.empty() && hindered.without_room.empty() && hindered.slow.empty())
+  if (hindered.absent.empty() && hindered.without_room.empty() && hindered.slow.empty() && hindered.damaged.empty())
     return {};
   std::vector<std::string> down, cures;
   for (auto node : protocol::members_stalling_jobs(ring, {st.env->shared->condition.get().progress, {}}, hindered)) {
     const auto& name = ring.find(node)->name;
-    if (!is_up(node))
+    if (hindered.damaged.count(node) > 0)
+      cures.push_back(protocol::cure_of_damage({name}));
+    else if (!is_up(node))
       down.push_back(name);
     else if (auto fault = st.facts.fault_of(node); !fault.empty())
       cures.push_back(fmt::format("{} to recover or to be replaced ({})", name, fault));
@@ -455,6 +467,8 @@ void on_status(node_self self, const status_query& query) {
                 all->status["stop_check"] = stop_check_json(self->state, *s.backlog);
                 add_zones(self, all->status, s);
               }
+              if (!s.incomplete.empty())
+                discount_copies(all->status, *ring, self->state.facts, s);
               if (!s.peers.empty())
                 add_sync(all->status, *self->state.env, *self->state.ring, s);
               all->done();

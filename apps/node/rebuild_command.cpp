@@ -4,8 +4,10 @@
 #include "apps/node/run_node.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "protocol/ring/ring_encoding.hpp"
+#include "storage/damaged_files.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/meta_copy.hpp"
+#include "storage/sound_copy.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -43,6 +45,13 @@ int tell_set_aside(const std::string& node, const std::string& data_dir) {
       "{0}: its data is in {1}/damaged now. Start the node: it copies its data from the other replicas, and then "
       "serves reads.\n`crema ctl status` shows the progress. Remove {1}/damaged afterwards.\n",
       node, data_dir);
+  auto needed = storage::bytes_in(data_dir + "/damaged/db");
+  if (auto files = storage::measure_damaged_files(data_dir); !files)
+    std::cout << "Warning: the free space is not known: " << files.error().text << "\n";
+  else if (files->free_bytes < needed)
+    std::cout << fmt::format("Warning: the copy needs about {} MB, and the disk has {} MB free. Move {}/damaged to "
+                             "another disk before you start the node.\n",
+                             (needed >> 20) + 1, files->free_bytes >> 20, data_dir);
   return exit_ok;
 }
 

@@ -92,7 +92,8 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
   std::string missing;
   for (const auto& m : ring.members)
     if (auto down = facts.down.find(m.id); down != facts.down.end() && !m.is_vacated())
-      append_part(missing, ", ", m.name + " (" + down->second + ")");
+      append_part(missing, ", ",
+                  m.name + " (" + (facts.damaged.count(m.id) > 0 ? "its data is damaged" : down->second) + ")");
   if (!missing.empty())
     return "no quorum: cannot reach " + missing;
   if (!strong_outage.empty())
@@ -108,6 +109,15 @@ bool depends_on_damaged_nodes(const ring& ring, const bucket& bucket, const node
     return x.first.bucket == bucket.id &&
            std::includes(facts.damaged.begin(), facts.damaged.end(), in_sync.begin(), in_sync.end());
   });
+}
+
+/// A member that stays out because of damage runs already, so the advice to start it would mislead by itself.
+std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure) {
+  std::vector<std::string> names;
+  for (const auto& m : ring.members)
+    if (facts.damaged.count(m.id) > 0 && facts.up.count(m.id) == 0 && !m.is_vacated())
+      names.push_back(m.name);
+  return names.empty() || cure.empty() ? cure : cure_of_damage(names) + ", or else " + cure;
 }
 
 std::string outage_by_damage(const ring& ring, const node_facts& facts) {
@@ -145,17 +155,23 @@ std::string node_condition::why_not_healthy() const {
   return why.empty() ? strong_outage : why;
 }
 
+std::string cure_of_damage(const std::vector<std::string>& names) {
+  return "the damaged data of " + joined(names) + " to be repaired (see incidents in `crema ctl status`)";
+}
+
 std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts) {
   if (!facts.avoided_by.empty())
     return cure_of_slow_node;
   auto cure = cure_of(ring, bucket, condition_of(ring, bucket, is_one_of(facts.up)));
   if (!cure.empty() && depends_on_damaged_nodes(ring, bucket, facts))
     cure = "the keys that its replicas in sync have lost to damage (see incidents); " + cure;
+  else
+    cure = with_damaged_absentees(ring, facts, cure);
   auto able = facts.able(ring);
   if (auto found = condition_of(ring, bucket, is_one_of(able)); found.without_quorum.empty() && found.read_only.empty())
     return cure;
   if (auto minority = cure_of_minority(ring, is_one_of(facts.up)); !minority.empty())
-    return minority;
+    return with_damaged_absentees(ring, facts, minority);
   if (lacks_named_majority(ring, facts.directories))
     return "the members with new or copied data directories to be admitted. The others are no majority, so run `crema "
            "ctl force-epoch new-disks`, which says what is lost";
@@ -175,10 +191,11 @@ std::string cause_of_outage(const ring& ring, const node_facts& facts) {
     }
   return "no majority: this node reaches only " + std::to_string(reached) + " of " + std::to_string(voters) +
          " members, itself included. " + (ring.roles.empty() ? "Changes" : "Strong buckets and changes") +
-         " wait for " + cure;
+         " wait for " + with_damaged_absentees(ring, facts, cure);
 }
 
-copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts) {
+copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts,
+                         const std::map<vnode_id, std::set<node_id>>& incomplete) {
   auto able = bucket.has_primaries() ? facts.able(ring) : fit_members(facts);
   copy_counts worst;
   for (auto partition : partitions_in_use(ring, bucket)) {
@@ -186,6 +203,8 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
     auto wanted = holders.size();
     if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
       holders.assign(roles->second.in_sync.begin(), roles->second.in_sync.end());
+    if (auto lacking = incomplete.find({bucket.id, partition}); lacking != incomplete.end())
+      holders.erase(std::remove_if(holders.begin(), holders.end(), is_one_of(lacking->second)), holders.end());
     auto live = std::min(wanted, static_cast<size_t>(std::count_if(holders.begin(), holders.end(), is_one_of(able))));
     if (wanted - live >= worst.wanted - worst.live)
       worst = {live, wanted};

@@ -65,10 +65,14 @@ struct copy_counts {
   size_t live = 0, wanted = 0;
 };
 /// The counts of the partition that lacks the most copies. A live copy is on a member that is up and fit, and in a
-/// strong bucket it is also in sync.
-copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts);
+/// strong bucket it is also in sync. @param incomplete owners whose leaderless copies are known not to count.
+copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts,
+                         const std::map<vnode_id, std::set<node_id>>& incomplete = {});
 
 constexpr const char* cure_of_slow_node = "this node to be quick again; the other members go on without it";
+
+/// The remedy for these damaged members, worded to follow "waits for".
+std::string cure_of_damage(const std::vector<std::string>& names);
 
 /// Returns the remedy for a degraded strong bucket, worded to follow "waits for". Empty: the bucket needs none.
 std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts);

@@ -21,6 +21,10 @@ bool is_counted_on(const ring& ring, const member& m) {
   });
 }
 
+std::string catching_up(const member& m, const node_facts& facts) {
+  return m.name + " is catching up" + (facts.damaged.count(m.id) > 0 ? ", and lacks keys that damage has taken" : "");
+}
+
 /// Two kinds of partitions are not this node's fault: those that it is only about to own, and those without a primary.
 std::string own_obstacle_to_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
                                  const backlog_report& backlog) {
@@ -39,7 +43,7 @@ std::string own_obstacle_to_stop(const ring& ring, const node_facts& facts, cons
       if (auto next = owners_to_be(ring, vnode); std::count(next.begin(), next.end(), me->id) > 0)
         return catching_up_in(*me, *b);
     }
-  return backlog.has_caught_up && facts.able(ring).count(me->id) > 0 ? "" : me->name + " is catching up";
+  return backlog.has_caught_up && facts.able(ring).count(me->id) > 0 ? "" : catching_up(*me, facts);
 }
 
 /// The epochs are compared last: a fault or a change makes new ones, and is the reason that the operator needs to see.
@@ -88,7 +92,7 @@ std::string replica_obstacle_to_stop(const ring& ring, const node_facts& facts, 
     return "the members have not compared their writes yet";
   for (const auto& m : ring.members)
     if (backlog.behind.count(m.id) > 0)
-      return m.name + " is catching up";
+      return catching_up(m, facts);
   return {};
 }
 

@@ -29,11 +29,12 @@ std::vector<node_id> eventual_operation::could_have_been_asked(const protocol::s
 }
 
 /// "n2 down, n3 silent"
-std::string eventual_operation::missing_nodes(std::vector<node_id> nodes) const {
+std::string eventual_operation::missing_nodes(std::vector<node_id> nodes, bool has_waited) const {
   constexpr size_t named_max = 8;
   std::sort(nodes.begin(), nodes.end()); // By name: the same for every key.
   std::string text;
   size_t count = 0;
+  auto damaged = context_.env->shared->condition.damaged_members();
   for (auto node : nodes) {
     const auto& x = context_.peers[node];
     auto asked = may_ask(node);
@@ -42,8 +43,8 @@ std::string eventual_operation::missing_nodes(std::vector<node_id> nodes) const 
                       : !x.usable                            ? "down"
                       : lacks_room(node)                     ? "full"
                       : x.overloaded()                       ? "overloaded"
-                      : asked && said_incomplete(at)         ? "incomplete"
-                      : asked && owes(at)                    ? "silent"
+                      : asked && said_incomplete(at)         ? (damaged.count(node) > 0 ? "damaged" : "incomplete")
+                      : asked && owes(at) && has_waited      ? "silent"
                                                              : nullptr;
     if (why != nullptr && ++count <= named_max)
       text += fmt::format("{}{} {}", text.empty() ? "" : ", ", context_.env->name_of(node), why);
@@ -57,7 +58,10 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
     return;
   }
   auto nodes = could_have_been_asked(missing);
-  auto lacking = missing_nodes(nodes);
+  auto is_incomplete = [this](node_id node) { return may_ask(node) && said_incomplete(index_of(node)); };
+  // Refusals end a request before the other owners have had time to answer.
+  auto lacking =
+      missing_nodes(nodes, why != errc::no_quorum || std::none_of(nodes.begin(), nodes.end(), is_incomplete));
   auto detail = (lacking.empty() ? "" : ": " + lacking) + (refusal_.empty() ? "" : "; " + refusal_);
   auto needed = fmt::format("needed {}{}{}", missing.needed,
                             missing.local    ? " owners in this zone"
@@ -74,9 +78,8 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
       text = fmt::format("{} ({}{})", in_words(why), needed, detail);
       break;
     }
-    auto able = std::count_if(nodes.begin(), nodes.end(), [&](node_id node) {
-      return context_.peers.reachable(node) && !(may_ask(node) && said_incomplete(index_of(node)));
-    });
+    auto able = std::count_if(nodes.begin(), nodes.end(),
+                              [&](node_id node) { return context_.peers.reachable(node) && !is_incomplete(node); });
     if (std::any_of(nodes.begin(), nodes.end(),
                     [this](node_id node) { return context_.peers[node].usable && context_.peers[node].overloaded(); }))
       why = errc::busy;

@@ -67,7 +67,7 @@ protected:
   void reply_failed(errc why, const protocol::shortfall& missing) override;
   void send_put(node_id to, timestamp after, bool any_time) override;
   /// Describes the nodes for an error text, such as "n2 down, n3 silent".
-  std::string missing_nodes(std::vector<node_id> nodes) const;
+  std::string missing_nodes(std::vector<node_id> nodes, bool has_waited = true) const;
   void read_again();
   /// Makes a write read first, within the write's deadline, only to find an owner that answers.
   /// Call it before the operation is added to the request table.

@@ -132,10 +132,14 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
   if (op.what == replica_op::kind::follower_read && x != nullptr)
     return has_time(now) ? follower_read(source, op, *x, answer)
                          : context_.refuse(source, op, errc::behind, "it has no time for this read", answer);
-  if (x == nullptr || x->primary() == nullptr)
+  if (x == nullptr || x->primary() == nullptr) {
+    const auto& env = context_.env();
+    auto is_damaged = x != nullptr && !env.shared->condition.incidents_of(env.self).damage.empty();
     return context_.refuse(source, op, errc::not_owner,
-                           fmt::format("{} {} of partition {}", context_.env().name, phrase::not_primary, op.partition),
+                           fmt::format("{} {} of partition {}{}", env.name, phrase::not_primary, op.partition,
+                                       is_damaged ? ", and has lost keys to damage" : ""),
                            answer);
+  }
   protocol::prefetch_whole(*x->primary());
   if (op.what == replica_op::kind::probe)
     return answers_.on_probe(source, op, *x, now, answer);

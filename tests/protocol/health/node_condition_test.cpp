@@ -64,6 +64,15 @@ TEST_F(NodeCondition, DamageIsNamedIfNoOtherReplicaIsInSync) {
   EXPECT_NE(now().why_not_healthy().find("damage"), std::string::npos);
 }
 
+TEST_F(NodeCondition, MembersThatStayOutBecauseOfDamageAreNamedAsSuch) {
+  facts.up = {a};
+  facts.down = {{b, "no link"}, {c, "no link"}};
+  facts.damaged = {b};
+  EXPECT_EQ(now().why_not_ready(), "no quorum: cannot reach b (its data is damaged), c (no link)");
+  EXPECT_TRUE(cure_mentions("the damaged data of b to be repaired"));
+  EXPECT_NE(cause_of_outage(cluster, facts).find("the damaged data of b"), std::string::npos);
+}
+
 TEST_F(NodeCondition, DrainedPeersCannotTakeClients) {
   facts.drained = {b, c};
   EXPECT_FALSE(now().others_serve);
