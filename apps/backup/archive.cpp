@@ -3,49 +3,39 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <set>
-
-#include <fcntl.h>
-#include <sys/file.h>
 
 namespace crema::cli {
 
 namespace {
 
-namespace fs = std::filesystem;
-
 constexpr const char* manifest_name = "backup.json";
+/// Marks a folder while its backup is removed, so that the missing manifest is not taken for damage.
+constexpr const char* removal_mark = "removal.unfinished";
 
 /// 0: it is no folder of a backup.
-uint64_t number_of(const fs::path& folder) {
-  auto name = folder.filename().string();
+uint64_t number_of(const std::string& name) {
   uint64_t number = 0;
   auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
   return error == std::errc{} && end == name.data() + name.size() && name == folder_of(number) ? number : 0;
 }
 
-/// The manifest is the first file of a folder to be finished.
-bool has_only_begun(const fs::path& folder) {
-  std::error_code error;
-  fs::directory_iterator files{folder, error};
-  return !error &&
-         std::all_of(begin(files), end(files), [](const auto& x) { return x.path().extension() == unfinished_ending; });
+std::string file_of(uint64_t number, const std::string& name) { return folder_of(number) + "/" + name; }
+
+bool is_unfinished(std::string_view name) {
+  return name.substr(name.size() - std::min(name.size(), unfinished_ending.size())) == unfinished_ending;
 }
 
 } // namespace
 
 std::string folder_of(uint64_t number) { return fmt::format("{:04}", number); }
 
-std::string damage_in(const std::string& directory, const bucket_chain& chain, bool thorough) {
+std::string damage_in(backup_target& target, const bucket_chain& chain, bool thorough) {
   for (const auto* bucket : chain)
     for (const auto& part : bucket->parts)
       for (const auto* file : {&part.keys, &part.values})
-        if (auto why = damage_of(directory, *file, thorough || file == &part.keys); !why.empty())
+        if (auto why = damage_of(target, *file, thorough || file == &part.keys); !why.empty())
           return file->name + " " + why;
   return "";
 }
@@ -55,69 +45,82 @@ bool archive::fail(const std::string& why) {
   return false;
 }
 
-bool archive::open(const std::string& directory, use what) {
-  directory_ = directory;
-  std::error_code error;
-  if (what == use::write)
-    fs::create_directories(directory, error);
-  if (error)
-    return fail("cannot make the directory " + directory + ": " + error.message());
-  lock_ = storage::descriptor{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (!lock_.valid())
-    return fail(storage::system_error(directory, "open").error);
-  // Some network file systems have no locks.
-  if (::flock(lock_.get(), (what == use::write ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    return fail(directory + " is in use by another backup or restore (allowed: one at a time)");
-  if (!reload())
-    return false;
-  if (what == use::write)
-    remove_unfinished();
-  return true;
+bool archive::check(const result<void>& outcome) { return outcome || fail(outcome.error().text); }
+
+bool archive::open(const std::string& place, use what) {
+  return check(open_target(place, what).map([this](auto opened) { target_ = std::move(opened); })) && reload() &&
+         (what == use::read || check(remove_leftovers()));
 }
 
-/// What a backup that was killed has left.
-void archive::remove_unfinished() const {
-  std::error_code ignored;
-  std::vector<fs::path> found;
-  for (const auto& folder : fs::directory_iterator{directory_, ignored})
-    if (number_of(folder.path()) > 0)
-      for (const auto& entry : fs::directory_iterator{folder.path(), ignored})
-        if (entry.path().extension() == unfinished_ending)
-          found.push_back(entry.path());
-  for (const auto& path : found)
-    fs::remove(path, ignored);
-}
+bool archive::reload() { return check(load()); }
 
-bool archive::reload() {
+result<void> archive::load() {
   points_.clear();
   damaged_.clear();
-  std::error_code error;
-  std::vector<fs::path> folders;
+  leftovers_.clear();
+  CREMA_TRY(auto names, target_->list(""));
+  std::set<uint64_t> numbers;
   auto others = false;
-  for (const auto& entry : fs::directory_iterator{directory_, error})
-    if (number_of(entry.path()) > 0)
-      folders.push_back(entry.path());
+  for (const auto& name : names)
+    if (number_of(name) > 0)
+      numbers.insert(number_of(name));
     else
-      others = others || entry.path().filename() != "lost+found";
-  if (error)
-    return fail("cannot read " + directory_ + ": " + error.message());
-  if (folders.empty() && others)
-    return fail(directory_ +
-                " has other files, and no backup (allowed: an empty or new directory, or one with backups)");
-  std::sort(folders.begin(), folders.end(), [](const auto& a, const auto& b) { return number_of(a) < number_of(b); });
-  for (const auto& folder : folders) {
-    std::ifstream file{folder / manifest_name, std::ios::binary};
-    if (!file && has_only_begun(folder))
-      continue;
-    std::string text{std::istreambuf_iterator<char>{file}, {}};
-    last_ = number_of(folder);
-    auto point = point_in(text);
-    if (point && point->number == last_)
-      points_.push_back(std::move(*point));
-    else
-      damaged_[last_] = folder_of(last_) + "/" + manifest_name + (file.is_open() ? " is damaged" : " is missing");
+      others = others || (name != "lost+found" && name != "locks");
+  if (numbers.empty() && others)
+    return crema::fail(target_->path_of("") +
+                       " has other files, and no backup (allowed: an empty or new directory, or one with backups)");
+  for (auto number : numbers)
+    CREMA_CHECK(load_point(number));
+  return {};
+}
+
+result<void> archive::load_point(uint64_t number) {
+  auto manifest = file_of(number, manifest_name);
+  auto text = target_->read(manifest);
+  if (!text && text.error().why != errc::storage_failure)
+    return unexpected{text.error()};
+  if (text && !*text) {
+    CREMA_TRY(auto files, target_->list(folder_of(number)));
+    // The manifest is the first file of a folder to be finished.
+    if (std::all_of(files.begin(), files.end(), is_unfinished) ||
+        std::find(files.begin(), files.end(), removal_mark) != files.end()) {
+      leftovers_.push_back(number);
+      return {};
+    }
   }
-  return true;
+  last_ = number;
+  if (!text)
+    damaged_[number] = manifest + " cannot be read: " + text.error().text;
+  else if (auto point = point_in(text->value_or("")); point && point->number == number)
+    points_.push_back(std::move(*point));
+  else
+    damaged_[number] = manifest + (*text ? " is damaged" : " is missing");
+  return {};
+}
+
+template <class Predicate>
+result<void> archive::remove_in(uint64_t number, Predicate is_unused) {
+  CREMA_TRY(auto files, target_->list(folder_of(number)));
+  for (const auto& name : files)
+    if (is_unused(name))
+      CREMA_CHECK(target_->remove(file_of(number, name)));
+  return {};
+}
+
+result<void> archive::remove_folder(uint64_t number) {
+  CREMA_CHECK(target_->remove(file_of(number, manifest_name))); // First, so that no backup is listed without its files.
+  CREMA_CHECK(remove_in(number, [](const auto& name) { return name != removal_mark; }));
+  CREMA_CHECK(target_->remove(file_of(number, removal_mark)));
+  return target_->remove(folder_of(number));
+}
+
+/// Removes what a killed run has left.
+result<void> archive::remove_leftovers() {
+  for (auto number : leftovers_)
+    CREMA_CHECK(remove_folder(number));
+  for (const auto& x : points_)
+    CREMA_CHECK(remove_in(x.number, is_unfinished));
+  return {};
 }
 
 const backup_point* archive::find(uint64_t number) const {
@@ -161,42 +164,27 @@ bucket_chain archive::chain_of(const backup_point& point, const std::string& buc
 }
 
 bool archive::save(const backup_point& x) {
-  auto folder = directory_ + "/" + folder_of(x.number);
-  std::error_code error;
-  if (fs::create_directory(folder, error))
-    error_ = storage::sync_directory(directory_).error;
-  if (error)
-    return fail("cannot make the directory " + folder + ": " + error.message());
-  if (error_.empty())
-    error_ = storage::write_file_atomically(folder + "/" + manifest_name, to_text(x)).error;
-  return error_.empty();
+  return check(target_->write(file_of(x.number, manifest_name), to_text(x)));
 }
 
-void archive::drop(uint64_t number) {
-  std::error_code ignored; // What is left of it is in nobody's way.
-  auto folder = directory_ + "/" + folder_of(number);
-  fs::remove(folder + "/" + manifest_name, ignored); // First: without it the folder says nothing.
-  fs::remove_all(folder, ignored);
+bool archive::drop(uint64_t number) {
+  // A full disk has no room for the mark, and the removal is what makes room.
+  if (auto marked = target_->write(file_of(number, removal_mark), "");
+      !marked && marked.error().why != errc::storage_failure)
+    return check(marked);
+  return check(remove_folder(number));
 }
 
 bool archive::forget_before(const backup_point& first) {
-  std::error_code error;
   // The newest first: what is left of the others can be restored.
   for (auto x = points_.rbegin(); x != points_.rend(); ++x)
-    if (x->number < first.number)
-      drop(x->number);
-  std::set<std::string> used{folder_of(first.number) + "/" + manifest_name};
+    if (x->number < first.number && !drop(x->number))
+      return false;
+  std::set<std::string> used{file_of(first.number, manifest_name)};
   for (const auto& b : first.buckets)
     for (const auto& part : b.parts)
       used.insert({part.keys.name, part.values.name});
-  auto folder = folder_of(first.number);
-  std::vector<fs::path> unused;
-  for (const auto& entry : fs::directory_iterator{directory_ + "/" + folder, error})
-    if (used.count(folder + "/" + entry.path().filename().string()) == 0)
-      unused.push_back(entry.path());
-  for (const auto& path : unused)
-    fs::remove(path, error);
-  return !error || fail("cannot remove old files in " + directory_ + ": " + error.message());
+  return check(remove_in(first.number, [&](const auto& name) { return used.count(file_of(first.number, name)) == 0; }));
 }
 
 } // namespace crema::cli

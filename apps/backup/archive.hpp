@@ -19,16 +19,17 @@ using bucket_chain = std::vector<const saved_bucket*>;
 
 class archive {
 public:
-  enum class use : uint8_t { read, write };
+  using use = backup_target::use;
 
   /// To write makes the directory if there is none, and keeps others out. @returns false, and error() says why; so do
   /// the others.
-  bool open(const std::string& directory, use what);
+  bool open(const std::string& place, use what);
 
   /// Looks again what there is.
   bool reload();
 
-  const std::string& directory() const { return directory_; }
+  /// @pre open() has succeeded.
+  backup_target& target() const { return *target_; }
   /// Oldest first, interrupted ones too.
   const std::vector<backup_point>& points() const { return points_; }
   const backup_point* find(uint64_t number) const;
@@ -44,8 +45,8 @@ public:
   uint64_t next_number() const { return last_ + 1; }
   /// Makes the folder, or replaces what it says there. @param x that of next_number(), or one that is there.
   bool save(const backup_point& x);
-  /// Removes it.
-  void drop(uint64_t number);
+  /// Removes it. The next writer finishes a removal that was interrupted.
+  bool drop(uint64_t number);
   /// Removes all before this one, which has to be whole without them, and what it is not made of any more.
   bool forget_before(const backup_point& first);
 
@@ -53,10 +54,18 @@ public:
 
 private:
   bool fail(const std::string& why);
-  void remove_unfinished() const;
+  bool check(const result<void>& outcome);
+  result<void> load();
+  result<void> load_point(uint64_t number);
+  /// Removes the files of a folder for which `is_unused` holds.
+  template <class Predicate>
+  result<void> remove_in(uint64_t number, Predicate is_unused);
+  result<void> remove_folder(uint64_t number);
+  result<void> remove_leftovers();
 
-  std::string directory_, error_;
-  storage::descriptor lock_;
+  std::unique_ptr<backup_target> target_;
+  std::string error_;
+  std::vector<uint64_t> leftovers_; ///< Folders that a run had only begun to write or to remove.
   std::vector<backup_point> points_;
   std::map<uint64_t, std::string> damaged_;
   uint64_t last_ = 0; ///< The highest number, damaged ones too.
@@ -67,6 +76,6 @@ std::string folder_of(uint64_t number);
 
 /// "0001/carts-1.keys.zst is missing"; empty: all is there. @param thorough compares all checksums; else only those of
 /// the lists of keys, and sizes.
-std::string damage_in(const std::string& directory, const bucket_chain& chain, bool thorough);
+std::string damage_in(backup_target& target, const bucket_chain& chain, bool thorough);
 
 } // namespace crema::cli

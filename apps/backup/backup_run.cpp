@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <iostream>
 #include <thread>
 #include <utility>
@@ -130,7 +129,7 @@ void backup_run::choose_chain(saved_bucket bucket) {
   if (known != nullptr && known->kind() == bucket.kind() && known->partitions == bucket.partitions &&
       before->partitions == point_.partitions) {
     chain = archive_.chain_of(*before, bucket.name());
-    auto damage = chain.empty() ? archive_.error() : damage_in(archive_.directory(), chain, false);
+    auto damage = chain.empty() ? archive_.error() : damage_in(archive_.target(), chain, false);
     if (!damage.empty()) {
       std::cerr << fmt::format("{}: this backup gets all keys of bucket {} anew\n", damage, bucket.name());
       chain.clear();
@@ -178,10 +177,10 @@ bool backup_run::look_for_sharding(const std::string& name, std::optional<saved_
 bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback) {
   auto& bucket = point_.buckets[number];
   auto order = order_of(bucket, point_);
-  merged_keys known{archive_.directory(), chains_[number], false, order};
+  merged_keys known{archive_.target(), chains_[number], false, order};
   if (!save_point()) // It makes the folder.
     return false;
-  part_writer out{archive_.directory(), folder_of(point_.number) + "/" + bucket.name()};
+  part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name()};
   auto end_part = [&] {
     auto good = out.finish();
     bucket.parts = out.parts();
@@ -207,7 +206,10 @@ bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setb
       return false;
     for (const auto& part : parts)
       for (const auto* file : {&part.keys, &part.values})
-        std::filesystem::remove(archive_.directory() + "/" + file->name);
+        if (auto removed = archive_.target().remove(file->name); !removed) {
+          why_ = removed.error().text;
+          return false;
+        }
     setback = saver.set_back_by();
     why_ = saver.error();
     if (sharded) {

@@ -22,13 +22,12 @@ key_order order_of(const saved_bucket& bucket, const backup_point& point) {
           config::text_in(bucket.settings, "transactions") == "bucket"};
 }
 
-merged_keys::merged_keys(const std::string& directory, const bucket_chain& chain, bool with_values,
-                         const key_order& order)
-    : order_(order) {
+merged_keys::merged_keys(backup_target& target, const bucket_chain& chain, bool with_values, const key_order& order)
+    : target_(target), order_(order) {
   for (const auto* bucket : chain) {
     auto& x = sources_.emplace_back();
     for (const auto& part : bucket->parts)
-      x.files.push_back(directory + "/" + (with_values ? part.values : part.keys).name);
+      x.files.push_back((with_values ? part.values : part.keys).name);
   }
   for (size_t i = 0; i < sources_.size(); ++i)
     advance(i);
@@ -48,7 +47,7 @@ bool merged_keys::read_head(source& x) {
       if (x.at == x.files.size())
         return false;
       x.reader = std::make_unique<packed_reader>();
-      x.reader->open(x.files[x.at]);
+      x.reader->open(target_, x.files[x.at]);
     }
     auto line = x.reader->error().empty() ? x.reader->next() : std::nullopt;
     if (line) {
@@ -58,7 +57,7 @@ bool merged_keys::read_head(source& x) {
         x.partition = order_.partition_of(x.head.key);
         return true;
       }
-      error_ = x.files[x.at] + ": a line is damaged";
+      error_ = target_.path_of(x.files[x.at]) + ": a line is damaged";
     } else {
       error_ = x.reader->error();
       x.reader.reset();

@@ -27,7 +27,7 @@ key_order order_of(const saved_bucket& bucket, const backup_point& point);
 class merged_keys {
 public:
   /// @param chain may be empty.
-  merged_keys(const std::string& directory, const bucket_chain& chain, bool with_values, const key_order& order);
+  merged_keys(backup_target& target, const bucket_chain& chain, bool with_values, const key_order& order);
 
   /// Without those that are gone, and a collection part by part. @returns nothing at the end, or if reading failed:
   /// then error() says why.
@@ -50,6 +50,7 @@ private:
   size_t take_first();
   bool read_head(source& x);
 
+  backup_target& target_;
   key_order order_;
   std::vector<source> sources_; ///< Oldest first.
   std::vector<size_t> heap_;    ///< Of sources that have a head.

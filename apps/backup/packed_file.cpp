@@ -4,13 +4,6 @@
 #include <openssl/evp.h>
 #include <zstd.h>
 
-#include <algorithm>
-#include <cerrno>
-#include <filesystem>
-
-#include <fcntl.h>
-#include <unistd.h>
-
 namespace crema::cli {
 
 namespace {
@@ -18,18 +11,6 @@ namespace {
 // One file of each backup is read at the same time, and there may be hundreds.
 constexpr size_t piece_bytes = size_t{64} << 10;
 constexpr int window_log = 19;
-
-/// Of the end of a file, or of what could be read of it.
-size_t read_piece(int fd, std::string& into, bool& failed) {
-  into.resize(piece_bytes);
-  ssize_t got = 0;
-  do
-    got = ::read(fd, into.data(), into.size());
-  while (got < 0 && errno == EINTR);
-  failed = got < 0;
-  into.resize(static_cast<size_t>(std::max<ssize_t>(got, 0)));
-  return into.size();
-}
 
 std::string end_of_digest(EVP_MD_CTX* digest) {
   unsigned char bytes[EVP_MAX_MD_SIZE];
@@ -52,24 +33,28 @@ std::string sha256_of(std::string_view bytes) {
   return end_of_digest(digest.get());
 }
 
-std::string damage_of(const std::string& directory, const file_facts& file, bool thorough) {
-  auto path = directory + "/" + file.name;
-  std::error_code error;
-  auto bytes = std::filesystem::file_size(path, error);
-  if (error)
-    return error == std::errc::no_such_file_or_directory ? "is missing" : "cannot be read: " + error.message();
-  if (bytes != file.bytes)
-    return "is damaged: it has " + std::to_string(bytes) + " bytes, and had " + std::to_string(file.bytes);
+std::string damage_of(backup_target& target, const file_facts& file, bool thorough) {
+  auto unreadable = [](const failure& x) { return "cannot be read: " + x.text; };
+  auto size = target.size_of(file.name);
+  if (!size)
+    return unreadable(size.error());
+  if (!*size)
+    return "is missing";
+  if (**size != file.bytes)
+    return "is damaged: it has " + std::to_string(**size) + " bytes, and had " + std::to_string(file.bytes);
   if (!thorough)
     return "";
-  storage::descriptor opened{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (!opened.valid())
-    return "cannot be read: " + std::generic_category().message(errno);
-  auto digest = new_digest();
-  auto failed = false;
-  for (std::string piece; read_piece(opened.get(), piece, failed) > 0;)
-    EVP_DigestUpdate(digest.get(), piece.data(), piece.size());
-  return failed ? "cannot be read: the disk fails" : end_of_digest(digest.get()) != file.sha256 ? "is damaged" : "";
+  auto source = target.open(file.name);
+  if (!source)
+    return unreadable(source.error());
+  for (auto digest = new_digest();;) {
+    auto piece = (*source)->read();
+    if (!piece)
+      return unreadable(piece.error());
+    if (piece->empty())
+      return end_of_digest(digest.get()) != file.sha256 ? "is damaged" : "";
+    EVP_DigestUpdate(digest.get(), piece->data(), piece->size());
+  }
 }
 
 // -- Writing ----------------------------------------------------------------------------------------------------------
@@ -79,22 +64,16 @@ packed_writer::packed_writer() : packer_(ZSTD_createCCtx(), ZSTD_freeCCtx), dige
   ZSTD_CCtx_setParameter(packer_.get(), ZSTD_c_checksumFlag, 1); // Whoever unpacks it sees damage, too.
 }
 
-packed_writer::~packed_writer() {
-  if (file_.valid())
-    ::unlink((path_ + unfinished_ending).c_str());
+bool packed_writer::check(const result<void>& outcome) {
+  if (!outcome)
+    error_ = outcome.error().text;
+  return outcome.has_value();
 }
 
-bool packed_writer::fail(const char* verb) {
-  error_ = storage::system_error(path_, verb).error;
-  return false;
-}
-
-bool packed_writer::create(const std::string& directory, const std::string& name) {
-  path_ = directory + "/" + name;
+bool packed_writer::create(backup_target& target, const std::string& name) {
+  path_ = target.path_of(name);
   facts_.name = name;
-  file_ =
-      storage::descriptor{::open((path_ + unfinished_ending).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
-  return file_.valid() || fail("create");
+  return check(target.create(name).map([this](auto file) { file_ = std::move(file); }));
 }
 
 bool packed_writer::write(std::string_view lines) { return pack(lines, false); }
@@ -115,28 +94,17 @@ bool packed_writer::pack(std::string_view bytes, bool end) {
       left = in.size - in.pos;
     EVP_DigestUpdate(digest_.get(), packed_.data(), out.pos);
     facts_.bytes += out.pos;
-    for (std::string_view rest{packed_.data(), out.pos}; !rest.empty();) {
-      auto written = ::write(file_.get(), rest.data(), rest.size());
-      if (written > 0)
-        rest.remove_prefix(static_cast<size_t>(written));
-      else if (errno != EINTR)
-        return fail("write");
-    }
+    if (!check(file_->write({packed_.data(), out.pos})))
+      return false;
   }
   return true;
 }
 
 bool packed_writer::finish() {
-  if (!pack({}, true))
+  if (!pack({}, true) || !check(file_->finish()))
     return false;
-  if (::fsync(file_.get()) != 0)
-    return fail("sync");
-  if (::rename((path_ + unfinished_ending).c_str(), path_.c_str()) != 0)
-    return fail("rename");
-  file_ = storage::descriptor{};
   facts_.sha256 = end_of_digest(digest_.get());
-  error_ = storage::sync_directory(storage::parent_of(path_)).error;
-  return error_.empty();
+  return true;
 }
 
 // -- Reading ----------------------------------------------------------------------------------------------------------
@@ -148,12 +116,13 @@ bool packed_reader::fail(const std::string& why) {
   return false;
 }
 
-bool packed_reader::open(const std::string& path) {
-  path_ = path;
-  file_ = storage::descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (!file_.valid())
-    error_ = storage::system_error(path, "open").error;
-  return file_.valid();
+bool packed_reader::open(backup_target& target, const std::string& name) {
+  path_ = target.path_of(name);
+  if (auto file = target.open(name))
+    file_ = std::move(*file);
+  else
+    error_ = file.error().text;
+  return error_.empty();
 }
 
 bool packed_reader::fill() {
@@ -162,18 +131,22 @@ bool packed_reader::fill() {
     at_ = 0;
   }
   while (error_.empty()) {
-    auto failed = false;
-    if (unpacked_ == packed_.size() && !has_more_) {
-      unpacked_ = 0;
-      if (read_piece(file_.get(), packed_, failed) == 0)
-        return failed ? fail("the disk fails") : within_ ? fail("is cut off") : false;
+    if (packed_.empty() && !has_more_) {
+      auto piece = file_->read();
+      if (!piece) {
+        error_ = piece.error().text;
+        return false;
+      }
+      if (piece->empty())
+        return within_ ? fail("is cut off") : false;
+      packed_ = *piece;
     }
     auto size = buffer_.size();
     buffer_.resize(size + piece_bytes);
-    ZSTD_inBuffer in{packed_.data(), packed_.size(), unpacked_};
+    ZSTD_inBuffer in{packed_.data(), packed_.size(), 0};
     ZSTD_outBuffer out{buffer_.data() + size, piece_bytes, 0};
     auto left = ZSTD_decompressStream(unpacker_.get(), &out, &in);
-    unpacked_ = in.pos;
+    packed_.remove_prefix(in.pos);
     buffer_.resize(size + out.pos);
     if (ZSTD_isError(left) != 0)
       return fail(std::string{"cannot be unpacked: "} + ZSTD_getErrorName(left));

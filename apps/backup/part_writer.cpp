@@ -23,7 +23,7 @@ bool part_writer::write(const saved_key& x) {
   if (!open_) {
     open_ = std::make_unique<open_part>();
     auto name = name_ + "-" + std::to_string(parts_.size() + 1);
-    if (!open_->keys.create(directory_, name + ".keys.zst") || !open_->values.create(directory_, name + ".values.zst"))
+    if (!open_->keys.create(target_, name + ".keys.zst") || !open_->values.create(target_, name + ".values.zst"))
       return fail(*open_);
   }
   auto good = (!x.begins_key() || list_unfinished_key()) && open_->values.write(to_line(x)) &&

@@ -13,8 +13,8 @@ namespace crema::cli {
 
 class part_writer {
 public:
-  /// @param directory of all backups. @param name what the names of files begin with: "0003/carts".
-  part_writer(std::string directory, std::string name) : directory_(std::move(directory)), name_(std::move(name)) {}
+  /// @param name what the names of files begin with: "0003/carts".
+  part_writer(backup_target& target, std::string name) : target_(target), name_(std::move(name)) {}
 
   /// In the order of keys. @returns false, and error() says why; so do the others.
   bool write(const saved_key& x);
@@ -38,7 +38,8 @@ private:
   bool fail(const open_part& x);
   bool list_unfinished_key();
 
-  std::string directory_, name_, error_;
+  backup_target& target_;
+  std::string name_, error_;
   std::unique_ptr<open_part> open_;
   std::vector<saved_part> parts_;
   std::string unfinished_key_; ///< The collection whose last line is still to come; empty: none.

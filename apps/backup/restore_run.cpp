@@ -222,7 +222,7 @@ bool restore_run::change_buckets(const nlohmann::json& changes) const {
 
 bool restore_run::write_bucket(const restore_step& step) {
   const auto& name = step.saved->name();
-  merged_keys saved{archive_.directory(), archive_.chain_of(*point_, name), true, order_of(*step.saved, *point_)};
+  merged_keys saved{archive_.target(), archive_.chain_of(*point_, name), true, order_of(*step.saved, *point_)};
   auto is_known = nodes_.find_bucket(step.into) != nullptr; // False if this restore has created it.
   if (!nodes_.select(step.into) || (!is_known && !nodes_.learn_buckets())) {
     why_ = nodes_.why();

@@ -24,9 +24,9 @@ const backup_point* oldest_to_keep(const std::vector<backup_point>& points, uint
 /// The whole bucket as one. @returns why not.
 std::string join_chain(const archive& backups, const backup_point& point, const bucket_chain& chain,
                        saved_bucket& bucket) {
-  merged_keys all{backups.directory(), chain, true, order_of(bucket, point)};
+  merged_keys all{backups.target(), chain, true, order_of(bucket, point)};
   // No bucket has a + in its name.
-  part_writer out{backups.directory(), folder_of(point.number) + "/" + bucket.name() + "+all"};
+  part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + "+all"};
   while (auto x = all.next()) {
     if (interrupted())
       return "interrupted";
