@@ -10,6 +10,7 @@
 #include "protocol/data/object.hpp"
 #include "protocol/data/read_mark.hpp"
 #include "protocol/ring/quorum_level.hpp"
+#include "protocol/ring/write_coverage.hpp"
 #include "protocol/topology/topology_change.hpp"
 
 #include <cstdint>
@@ -29,6 +30,14 @@ struct explanation {
   std::vector<fields> nodes;     ///< The preference list: owners, then fallbacks.
   std::vector<fields> exchanges; ///< The operations sent to replicas, and their answers up to the reply.
   bool for_trace = false;        ///< Made for a trace: the client did not ask for it.
+};
+
+/// The members behind one page of KV.SCAN, by name.
+struct page_sources {
+  std::vector<std::string> owners; ///< These were read, and hold every write of the members that are not `unread`.
+  std::vector<std::string> unread; ///< These may hold writes of the partition, and could not be read.
+  protocol::write_coverage coverage = protocol::write_coverage::quorums;
+  std::string why; ///< The cause of a partial coverage.
 };
 
 /// One operation on one key.
@@ -56,6 +65,8 @@ struct client_request {
   protocol::quorum_level write;            ///< put, remove.
   protocol::quorum_level read_owners;      ///< The owners within the quorum. By default fallbacks count too.
   protocol::quorum_level write_owners;
+  /// get. Not null: the names of the owners that must all answer, in place of a quorum and a session.
+  std::shared_ptr<const std::vector<std::string>> read_from{};
   std::optional<protocol::read_repair> repair; ///< get. Empty: the bucket's setting applies.
   std::optional<protocol::dot_clock> context;  ///< put, remove: the writes that the client has seen.
   /// put, remove: read a quorum first. In a siblings bucket the context of that read is used (plain SET and DEL); in
@@ -119,6 +130,7 @@ struct client_reply {
   protocol::dot_clock context; ///< get: exact context of what was read; put, remove: with the new write in it.
   dot written{};               ///< The dot of the write. Zero: nothing was written.
   std::shared_ptr<const explanation> explained; ///< Null without an explanation.
+  std::shared_ptr<const page_sources> sources;  ///< As in key_page.
   // In a causal bucket, these fields are added to the session.
   timestamp latest = 0;
   std::string past;           ///< The dependencies stored with the values that were read.
@@ -191,6 +203,9 @@ struct listing_scope {
   std::string group;      ///< Not empty: only the partitions of this replica group.
   bool reachable = false; ///< Only the partitions that can be listed now.
   bool nearby = false;    ///< With `reachable`: only the partitions whose primary is not at a distant site.
+  /// Lists the keys that any owner holds, also if another one has deleted them. With `reachable`, a page is returned
+  /// even if its coverage is partial.
+  bool all_owners = false;
 
   static constexpr const char* distant = "its primary is at a distant site"; ///< A value of key_page::left_out.
 
@@ -223,12 +238,13 @@ struct key_query {
 };
 struct key_page {
   errc status = errc::ok;
-  bool outcome_unknown = false;  ///< As in client_reply.
-  std::string error;             ///< As in client_reply.
-  std::vector<std::string> keys; ///< In order.
-  std::string until;             ///< The next page starts after this key.
-  bool end = false;              ///< This page is the last one.
-  std::string left_out;          ///< Not empty: why the rest of the partition is outside the scope.
+  bool outcome_unknown = false;                  ///< As in client_reply.
+  std::string error;                             ///< As in client_reply.
+  std::vector<std::string> keys;                 ///< In order.
+  std::string until;                             ///< The next page starts after this key.
+  bool end = false;                              ///< This page is the last one.
+  std::string left_out;                          ///< Not empty: why the rest of the partition is outside the scope.
+  std::shared_ptr<const page_sources> sources{}; ///< Set for listing_scope::all_owners.
   // In a causal bucket, these fields are added to the session.
   timestamp latest = 0;
   std::string past;

@@ -134,12 +134,28 @@ struct coordinator_state : request_port, listing_port {
   void look(node_id at, scrub_request what, told then) override {
     auto& p = peers[to_index(at)];
     if (p.replicas.empty() && !p.route.via)
-      return then(nullptr, env->name_of(at) + ": " + p.why);
+      return then(nullptr, {errc::no_quorum, env->name_of(at) + ": " + p.why});
     what.expires_ms = env->wall_ms();
     auto partition = what.partition;
     ask_replica(
         p, partition, std::move(what), env->config.read_timeout, [then](const scrub_found& found) { then(&found, {}); },
-        [name = env->name_of(at), then](const caf::error& e) { then(nullptr, name + ": " + text_of(e)); });
+        [name = env->name_of(at), then](const caf::error& e) {
+          then(nullptr, {errc_of(e), name + ": " + text_of(e)});
+        });
+  }
+  void ask_clock(node_id at, vnode_id vnode, std::function<void(result<protocol::dot_clock>)> then) override {
+    const auto& p = peers[to_index(at)];
+    if (p.replicas.empty())
+      return then(fail(errc::no_quorum, p.why));
+    auto request = clock_request{}.about(ring->epoch, vnode);
+    request.version = p.version;
+    self->request(p.replicas[vnode.partition % p.replicas.size()], env->config.read_timeout, std::move(request))
+        .then(
+            [then](const clock_reply& x) {
+              auto clock = protocol::dot_clock::decode(x.clock);
+              then(clock ? result<protocol::dot_clock>{std::move(*clock)} : fail("the clock is malformed"));
+            },
+            [then](const caf::error& e) { then(fail(errc_of(e), text_of(e))); });
   }
   size_t request_group(node_id at, partition_id partition) const override {
     const auto& p = peers[to_index(at)];

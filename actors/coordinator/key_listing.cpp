@@ -1,6 +1,7 @@
 #include "actors/coordinator/key_listing.hpp"
 
 #include "actors/coordinator/exchange_log.hpp"
+#include "actors/coordinator/full_listing.hpp"
 #include "base/listed_range.hpp"
 #include "protocol/modes/causal/session.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
@@ -40,6 +41,8 @@ public:
       return leave_out({}); // There is nothing to list.
     if (bucket_.has_primaries())
       return ask_primary(!port_.nodes().older_than(first_with_listed_ranges));
+    if (query_.what.scope.all_owners && is(kind::list))
+      return list_at_all_owners(port_, bucket_, std::move(query_));
     choose_owners();
     if (counting_ < needed_)
       return fail(errc::no_quorum, fmt::format("needed {} owners{} to list keys, reachable {}", needed_,
@@ -150,14 +153,9 @@ private:
   }
 
   scrub_request request_to_owner() const {
-    scrub_request look;
-    look.bucket = bucket_.id;
-    look.partition = query_.what.partition;
-    look.after = random_key_.empty() ? query_.what.after : just_before(random_key_);
-    look.until = query_.what.until;
-    look.heads_only = true;
-    look.keys_max = query_.what.keys_max != 0 ? query_.what.keys_max : UINT32_MAX; // Owners have limits of their own.
-    look.bytes_max = query_.what.bytes_max != 0 ? query_.what.bytes_max : UINT32_MAX;
+    auto look = listing_request(query_.what);
+    if (!random_key_.empty())
+      look.after = just_before(random_key_);
     return look;
   }
 
@@ -166,7 +164,7 @@ private:
     auto look = request_to_owner();
     look.seed = query_.what.seed;
     port_.look(owners_.front(), std::move(look),
-               [self = shared_from_this()](const scrub_found* found, const std::string& /*why*/) {
+               [self = shared_from_this()](const scrub_found* found, const failure& /*why*/) {
                  self->random_key_ = found != nullptr ? found->until : "";
                  self->ask_owners();
                });
@@ -200,7 +198,7 @@ private:
       look.past = query_.what.seen.of_key;
     port_.look(
         owners_[asked_++], std::move(look),
-        [self = shared_from_this()](const scrub_found* found, const std::string& why) { self->on_found(found, why); });
+        [self = shared_from_this()](const scrub_found* found, const failure& why) { self->on_found(found, why.text); });
   }
 
   void on_found(const scrub_found* found, const std::string& why) {
@@ -377,6 +375,18 @@ private:
 };
 
 } // namespace
+
+scrub_request listing_request(const key_query& query) {
+  scrub_request look;
+  look.bucket = query.bucket;
+  look.partition = query.partition;
+  look.after = query.after;
+  look.until = query.until;
+  look.heads_only = true;
+  look.keys_max = query.keys_max != 0 ? query.keys_max : UINT32_MAX; // Owners have limits of their own.
+  look.bytes_max = query.bytes_max != 0 ? query.bytes_max : UINT32_MAX;
+  return look;
+}
 
 void list_keys(listing_port& port, list_query query) {
   const auto& ring = port.nodes().ring();

@@ -22,8 +22,10 @@ public:
   virtual ~listing_port() = default;
   virtual const request_peers& nodes() const = 0;
   /// Asks an owner. The callback gets the owner's findings, or null and the reason for the failure.
-  using told = std::function<void(const scrub_found* found, const std::string& why)>;
+  using told = std::function<void(const scrub_found* found, const failure& why)>;
   virtual void look(node_id at, scrub_request what, told then) = 0;
+  /// Asks a member for the clock of its vnode. Fails with errc::not_owner if it has none. @pre The member is linked.
+  virtual void ask_clock(node_id at, vnode_id vnode, std::function<void(result<protocol::dot_clock>)> then) = 0;
   /// One request can name the partitions of a node that have the same group. @pre the node is usable.
   virtual size_t request_group(node_id at, partition_id partition) const = 0;
   using counted = std::function<void(uint64_t keys, const std::string& error)>;
@@ -36,5 +38,7 @@ public:
 };
 
 void list_keys(listing_port& port, list_query query);
+/// What an owner is asked for a page.
+scrub_request listing_request(const key_query& query);
 
 } // namespace crema

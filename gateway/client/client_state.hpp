@@ -35,6 +35,7 @@ public:
   bool token_due = false;     ///< The client has brought a session and will ask for its token.
   bool in_dump_guard = false; ///< See dispatch/dump_guard.hpp.
   bool ignores_limit = false; ///< Set by CLIENT NO-LIMIT.
+  std::shared_ptr<const std::vector<std::string>> read_from; ///< Set by KV.READFROM.
 
   /// Adopts changed buckets and users. Fails, with the error for the client, if the connection has to be closed.
   result<void> follow_view();

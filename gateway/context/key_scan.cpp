@@ -40,6 +40,7 @@ client_reply reply_of(key_page&& page) {
   reply.error = std::move(page.status == errc::ok ? page.left_out : page.error);
   reply.existed = !page.end;
   reply.count = page.counts ? page.counts->keys : page.examined;
+  reply.sources = std::move(page.sources);
   reply.latest = page.latest;
   reply.past = std::move(page.past);
   reply.values.push_back({std::move(page.until), 0, 0});
@@ -324,6 +325,8 @@ void key_scan::end_round() {
 bool key_scan::take_page(part& x, client_reply& page, uint64_t& matching_units) {
   (query_kind(x) == key_query::kind::count ? counted : examined_) += page.count;
   x.has_answered = true;
+  if (page.sources)
+    sources.emplace_back(x.where.partition, std::move(page.sources));
   auto matches = [&](const std::string& key) {
     auto does = false;
     is_too_costly = !within_work_limit([&](work_meter& meter) {

@@ -92,6 +92,8 @@ public:
   std::vector<std::string> found;
   size_t counted = 0;                                         ///< By `count`, which finds none.
   std::vector<std::pair<partition_id, std::string>> left_out; ///< With the reasons.
+  /// With listing_scope::all_owners: one entry for each page.
+  std::vector<std::pair<partition_id, std::shared_ptr<const page_sources>>> sources;
   std::optional<failure> failed;
   bool is_too_costly = false; ///< Matching one key has exceeded within_work_limit(), which ends the scan as a failure.
   bool has_succeeded = false; ///< At least one page has.

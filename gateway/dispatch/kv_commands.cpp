@@ -3,6 +3,7 @@
 #include "commands/collections/plain_collection.hpp"
 #include "commands/collections/sorted_set.hpp"
 #include "commands/numbers.hpp"
+#include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/quorum_route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -199,6 +200,18 @@ result<void> run_kv_snapshot(call& c) {
   return {};
 }
 
+result<void> run_kv_readfrom(call& c) {
+  if (c.args.size() > protocol::whole_group)
+    return fail("ERR no key has so many owners");
+  auto& named = c.client.read_from;
+  if (c.args.size() == 1)
+    named.reset();
+  else if (!named || !std::equal(named->begin(), named->end(), c.args.begin() + 1, c.args.end()))
+    named = std::make_shared<std::vector<std::string>>(c.args.begin() + 1, c.args.end());
+  c.reply.ok();
+  return {};
+}
+
 result<void> run_kv_session(call& c) {
   auto resumes = iequals(c.args[1], "resume");
   auto exports = iequals(c.args[1], "token");
@@ -257,6 +270,10 @@ void add_kv_commands(command_table& table) {
      "Get the context and all siblings [TTL] [R n] [PR n] [REPAIR foreground|background]"},
     {"kv.put", -3, write | quorum_only | explainable, key(1, modify), run_kv_put, "0.1.0",
      "Put a value [CONTEXT c] [W n] [PW n] [PX ms|PXAT ms]"},
+    {"kv.readfrom", -1, readonly | quorum_only | fast, {}, run_kv_readfrom, "0.6.0",
+     "Make later reads ask exactly these owners, or a quorum again: [node ...]"},
+    {"kv.scan", -2, readonly | quorum_only | barrier, {}, scan_all_owners, "0.6.0",
+     "Iterate over the keys of all owners, and name who was read [MATCH p] [COUNT n] [GROUP g] [REACHABLE]"},
     {"kv.snapshot", -3, readonly | strong_only | barrier | reads_any_key, {}, run_kv_snapshot, "0.3.0",
      "Read a snapshot of a partition: partition OPEN | CUT | LIST id after count | READ id key ... | FETCH id key ... | "
      "EXPORT id key cursor | CLOSE id"},

@@ -23,14 +23,27 @@ void write_left_out(writer& out, const key_scan& x) {
   }
 }
 
+void write_texts(writer& out, const std::vector<std::string>& texts) {
+  out.array(texts.size());
+  for (const auto& x : texts)
+    out.bulk(x);
+}
+
+void write_sources(writer& out, const key_scan& scan) {
+  out.array(scan.sources.size());
+  for (const auto& [partition, x] : scan.sources) {
+    out.array(5);
+    out.integer(partition);
+    out.bulk(protocol::write_coverage_words.at(static_cast<size_t>(x->coverage)));
+    write_texts(out, x->owners);
+    write_texts(out, x->unread);
+    out.bulk(x->why);
+  }
+}
+
 void write_scan(writer& out, const key_scan& x, environment& env) {
   if (x.is_too_costly)
     return out.error(protocol::costly_pattern);
-  auto write_keys = [&] {
-    out.array(x.found.size());
-    for (const auto& key : x.found)
-      out.bulk(key);
-  };
   switch (x.what) {
   case key_scan::kind::flush:
     return out.ok();
@@ -39,13 +52,15 @@ void write_scan(writer& out, const key_scan& x, environment& env) {
   case key_scan::kind::count:
     return out.integer(static_cast<int64_t>(x.counted));
   case key_scan::kind::keys:
-    return write_keys();
+    return write_texts(out, x.found);
   case key_scan::kind::scan:
-    out.array(x.scope.is_limited() ? 3 : 2);
+    out.array(x.scope.all_owners ? 4 : x.scope.is_limited() ? 3 : 2);
     out.bulk(std::to_string(issue_cursor(env, x)));
-    write_keys();
-    if (x.scope.is_limited())
+    write_texts(out, x.found);
+    if (x.scope.all_owners || x.scope.is_limited())
       write_left_out(out, x);
+    if (x.scope.all_owners)
+      write_sources(out, x);
   }
 }
 
@@ -210,6 +225,18 @@ result<void> list_keys(call& c) {
                  c.env.census->keys_by_partition(c.client.bucket().id, c.env.opts().partitions));
   if (c.spec.name == "flushall" && is_in_served_db(c))
     CREMA_CHECK(add_other_dbs(c, scan));
+  run_scan(c, std::move(scan));
+  return {};
+}
+
+result<void> scan_all_owners(call& c) {
+  CREMA_TRY(auto options, find_command("scan")->run.data->as_listing({c.args, 1}));
+  if (options.type) // Owners list no types.
+    return syntax_error();
+  key_scan scan{c.client.bucket(), c.env.opts().partitions, key_scan::kind::scan};
+  scan.pattern = options.pattern;
+  CREMA_CHECK(apply_scan_options(c, options, scan));
+  scan.scope.all_owners = true;
   run_scan(c, std::move(scan));
   return {};
 }

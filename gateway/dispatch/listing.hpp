@@ -8,6 +8,8 @@ namespace crema::gateway::resp {
 
 /// Runs a data command whose handler is a listing parser.
 result<void> list_keys(call& c);
+/// KV.SCAN.
+result<void> scan_all_owners(call& c);
 void run_scan(call& c, key_scan scan);
 /// The cursor with which the scan goes on at any node. 0: it is at the end, or at the very beginning.
 uint64_t issue_cursor(environment& env, const key_scan& scan);

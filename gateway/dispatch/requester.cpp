@@ -87,7 +87,9 @@ void requester::send(place at, client_request&& request, bool alone) {
   if (client_.info.no_touch && request.what == client_request::kind::run &&
       client_.env.facts().all_speak(first_with_eviction))
     protocol::strong::add_no_touch(request.value);
-  if (pipeline_.at(at.sequence).via->add_session(request, client_.session, client_.env, at, alone)) {
+  if (client_.read_from && request.what == client_request::kind::get) {
+    request.read_from = client_.read_from;
+  } else if (pipeline_.at(at.sequence).via->add_session(request, client_.session, client_.env, at, alone)) {
     client_.stats.session_requests.add(1);
     client_.stats.session_bytes.add(request.seen.past.size() + request.seen.of_key.size());
   }

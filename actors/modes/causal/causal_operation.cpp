@@ -337,6 +337,8 @@ void causal_operation::look_who_has_it() {
 }
 
 void causal_operation::finish(client_reply r) {
+  if (request.read_from) // The read is no part of a session.
+    return context_.reply(*this, std::move(r));
   if (!writing()) {
     count_wait();
     r.mark = mark_;

@@ -188,7 +188,7 @@ std::optional<node_id> eventual_operation::next_fallback() {
   // New hints would hold back the tombstones whose space the removal of a fenced member needs.
   if (put_ && context_.env->shared->disks.any_is_full() && context_.peers.ring().last_fencing() != 0)
     return std::nullopt;
-  if (!bucket->sloppy)
+  if (!bucket->sloppy || request.read_from)
     return std::nullopt;
   const auto& list = context_.peers.preference_list(partition, *bucket);
   for (auto i = std::max(fallbacks_seen_, owners_); i < list.size(); ++i) {

@@ -17,14 +17,28 @@ void eventual_operation::start_read() {
   // Only the first try refuses: later N has become smaller, and all are asked.
   if (!get_ && !looks_for_dot_source_ && (!request.read.resolve(n, 1) || !request.read_owners.resolve(n, 0)))
     return context_.refuse(*this, errc::no_quorum, fmt::format("R or PR is more than N {}", n));
+  auto reachable = context_.peers.reachable(nodes_);
+  auto awaited = context_.peers.awaited().among(nodes_);
+  if (const auto& named = request.read_from) {
+    size_t found = 0;
+    for (size_t i = 0; i < nodes_.size(); ++i)
+      if (std::find(named->begin(), named->end(), context_.env->name_of(nodes_[i])) != named->end())
+        ++found;
+      else
+        reachable[i] = false;
+    if (found < named->size())
+      return context_.refuse(*this, errc::no_quorum, "KV.READFROM has named a node that does not own the key");
+    awaited.clear();
+    request.read = request.read_owners = {protocol::quorum_level::kind::number, static_cast<uint32_t>(found)};
+    request.repair = protocol::read_repair::none; // It would pass on writes that a zone holds back.
+  }
   auto [required, of_owners, zone] = demand_on(nodes_, false);
   stays_in_zone_ = zone.stays;
   auto repair = request.repair.value_or(bucket->read_repair);
   foreground_ = repair == protocol::read_repair::foreground;
   auto may_ask_all = !convergent_ || request.what == client_request::kind::get;
-  get_.emplace(bucket->conflict, nodes_, context_.peers.reachable(nodes_), required, of_owners,
-               looks_for_dot_source_ || (may_ask_all && context_.gets % ask_all_every == 0), repair,
-               context_.peers.awaited().among(nodes_));
+  get_.emplace(bucket->conflict, nodes_, reachable, required, of_owners,
+               looks_for_dot_source_ || (may_ask_all && context_.gets % ask_all_every == 0), repair, awaited);
   get_->set_zone(zone, gives_up_on_zone());
   auto compares = required == n || foreground_ || log || needs_each_object(); // These reads need each owner's own copy.
   witnesses_.reset();
