@@ -31,15 +31,6 @@ bool is_unfinished(std::string_view name) {
 
 std::string folder_of(uint64_t number) { return fmt::format("{:04}", number); }
 
-std::string damage_in(backup_target& target, const bucket_chain& chain, bool thorough) {
-  for (const auto* bucket : chain)
-    for (const auto& part : bucket->parts)
-      for (const auto* file : {&part.keys, &part.values})
-        if (auto why = damage_of(target, *file, thorough || file == &part.keys); !why.empty())
-          return file->name + " " + why;
-  return "";
-}
-
 bool archive::fail(const std::string& why) {
   error_ = why;
   return false;
@@ -175,16 +166,12 @@ bool archive::drop(uint64_t number) {
   return check(remove_folder(number));
 }
 
-bool archive::forget_before(const backup_point& first) {
-  // The newest first: what is left of the others can be restored.
-  for (auto x = points_.rbegin(); x != points_.rend(); ++x)
-    if (x->number < first.number && !drop(x->number))
-      return false;
-  std::set<std::string> used{file_of(first.number, manifest_name)};
-  for (const auto& b : first.buckets)
+bool archive::remove_unused(const backup_point& x) {
+  std::set<std::string> used{file_of(x.number, manifest_name)};
+  for (const auto& b : x.buckets)
     for (const auto& part : b.parts)
       used.insert({part.keys.name, part.values.name});
-  return check(remove_in(first.number, [&](const auto& name) { return used.count(file_of(first.number, name)) == 0; }));
+  return check(remove_in(x.number, [&](const auto& name) { return used.count(file_of(x.number, name)) == 0; }));
 }
 
 } // namespace crema::cli

@@ -47,8 +47,8 @@ public:
   bool save(const backup_point& x);
   /// Removes it. The next writer finishes a removal that was interrupted.
   bool drop(uint64_t number);
-  /// Removes all before this one, which has to be whole without them, and what it is not made of any more.
-  bool forget_before(const backup_point& first);
+  /// Removes the files of its folder that it is not made of any more.
+  bool remove_unused(const backup_point& x);
 
   const std::string& error() const { return error_; }
 
@@ -73,9 +73,5 @@ private:
 
 /// "0003"
 std::string folder_of(uint64_t number);
-
-/// "0001/carts-1.keys.zst is missing"; empty: all is there. @param thorough compares all checksums; else only those of
-/// the lists of keys, and sizes.
-std::string damage_in(backup_target& target, const bucket_chain& chain, bool thorough);
 
 } // namespace crema::cli

@@ -2,10 +2,12 @@
 
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "config/current_file.hpp"
-#include "protocol/topology/topology_costs.hpp"
+#include "config/json_reader.hpp"
 
 #include <fmt/format.h>
 
@@ -44,48 +46,47 @@ saved_bucket empty_bucket_like(const nlohmann::json& told, const backup_point& p
 
 } // namespace
 
-int backup_run::run() {
-  if (!look())
-    return failed(why_);
-  const auto* before = archive_.find(point_.number - 1);
-  auto since = before != nullptr && !before->complete
-                   ? fmt::format(", beyond what the interrupted backup {} has read", before->number)
-                   : "";
-  progress_ = std::make_unique<progress>(o_.quiet, nodes_.estimate_keys(nodes_.buckets()));
+void backup_run::run() {
+  if (!look()) {
+    point_ = {};
+    return summary_.errors.add(why_);
+  }
+  if (const auto* before = archive_.find(point_.number - 1); before != nullptr && !before->complete && !o_.full)
+    summary_.continues = before->number;
+  std::vector<bucket_facts> chosen;
+  for (const auto& b : point_.buckets)
+    chosen.push_back(*nodes_.find_bucket(b.name()));
+  progress_ = std::make_unique<progress>(o_.quiet, nodes_.estimate_keys(chosen));
   for (size_t i = 0; i < point_.buckets.size(); ++i)
     if (!save_bucket(i))
       return stop();
   save_users();
   save_settings();
-  point_.complete = true;
-  if (!save_point())
+  point_.complete = !interrupted();
+  if (!point_.complete || !save_point())
     return stop();
   progress_->clear();
-  auto code = failures_.tell();
-  if (!o_.quiet)
-    std::cout << fmt::format(
-        "backup {} is complete: {} keys, of which {} are new or changed, and {} gone{}; {} written\n", point_.number,
-        point_.keys(), changed_, gone_, since, protocol::bytes_in_words(point_.bytes()));
-  return code;
 }
 
 bool backup_run::look() {
-  if (!nodes_.open()) {
-    why_ = nodes_.why();
-    return false;
-  }
-  auto status = nodes_.ask_status();
+  point_.begun_ms = ms_since_1970();
+  auto status = nodes_.open() ? current_status(nodes_) : std::nullopt;
   if (!status || !may_read_all()) {
     why_ = !why_.empty() ? why_ : nodes_.why();
     return false;
   }
   point_.number = archive_.next_number();
-  point_.begun_ms = ms_since_1970();
   point_.cluster = text_in(*status, "cluster");
   point_.cluster_id = id_in_cluster(*status, "cluster_id");
   point_.founding_id = id_in_cluster(*status, "founding_id");
   point_.nodes = config::size_in(*status, "members");
   point_.partitions = number_in(*status, "partitions");
+  if (auto why = why_outdated(*status); !why.empty())
+    point_.gaps.push_back(std::move(why));
+  return is_own_directory() && choose_buckets(*status);
+}
+
+bool backup_run::is_own_directory() {
   const auto& saved = archive_.points();
   auto is_foreign = [this](const backup_point& x) {
     return x.cluster != point_.cluster || (!x.cluster_id.empty() && x.cluster_id != point_.cluster_id) ||
@@ -102,41 +103,59 @@ bool backup_run::look() {
                        o_.directory, in_words(*other), in_words(point_));
     return false;
   }
-  for (const auto& b : list_in(*status, "buckets"))
-    choose_chain(empty_bucket_like(b, point_));
   return true;
 }
 
-/// Else each key would be a failure of its own.
+bool backup_run::choose_buckets(const nlohmann::json& status) {
+  for (const auto& name : o_.buckets)
+    if (nodes_.find_bucket(name) == nullptr) {
+      why_ = fmt::format("there is no bucket {} (there are: {})", config::quoted(name), nodes_.bucket_names());
+      return false;
+    }
+  for (const auto& b : list_in(status, "buckets")) {
+    auto name = text_in(b, "name");
+    if (o_.buckets.empty() || std::any_of(o_.buckets.begin(), o_.buckets.end(),
+                                          [&](const auto& given) { return nodes_.find_bucket(given)->name == name; }))
+      choose_chain(empty_bucket_like(b, point_));
+    else
+      point_.left_out.push_back(std::move(name));
+  }
+  return true;
+}
+
+/// Else each key would be a failure of its own. A bucket that is not served is no obstacle here.
 bool backup_run::may_read_all() {
-  auto tried = nodes_.ask({"KV.VERSION", "-"});
-  if (!tried)
+  const auto* chosen = o_.buckets.empty() ? nullptr : nodes_.find_bucket(o_.buckets.front());
+  auto is_selected = chosen == nullptr || nodes_.select(chosen->name);
+  auto replies = is_selected ? nodes_.ask_all({{"KV.VERSION", "-"}}, false) : std::nullopt;
+  if (replies && replies->empty())
+    return true;
+  const auto* tried = replies ? &replies->front() : nullptr;
+  if (tried == nullptr)
     why_ = nodes_.why();
   else if (tried->text.find("unknown command") != std::string::npos)
     why_ = "a node is of an older release, which has no KV.VERSION (allowed: after an upgrade of all nodes)";
-  else if (tried->text.rfind("NOPERM", 0) != 0 && tried->is_error())
-    why_ = without_code(tried->text);
-  else if (tried->is_error())
+  else if (tried->text.rfind("NOPERM", 0) == 0)
     why_ = without_code(tried->text) + " (allowed: a user that may read everything, as docs/guide/backup.md shows)";
   return why_.empty();
 }
 
-/// What the backup before has need not be read again, if it is whole, and the bucket still the same.
+/// What the backup before has need not be read again, if all its files are intact, and the bucket still the same.
 void backup_run::choose_chain(saved_bucket bucket) {
   const auto* before = archive_.find(point_.number - 1);
   const auto* known = before != nullptr ? before->find_bucket(bucket.name()) : nullptr;
   bucket_chain chain;
-  if (known != nullptr && known->kind() == bucket.kind() && known->partitions == bucket.partitions &&
+  if (!o_.full && known != nullptr && known->kind() == bucket.kind() && known->partitions == bucket.partitions &&
       before->partitions == point_.partitions) {
     chain = archive_.chain_of(*before, bucket.name());
-    auto damage = chain.empty() ? archive_.error() : damage_in(archive_.target(), chain, false);
-    if (!damage.empty()) {
-      std::cerr << fmt::format("{}: this backup gets all keys of bucket {} anew\n", damage, bucket.name());
+    if (chain.size() >= chain_max) {
+      chain.clear();
+    } else if (auto damages = check_.of(*before, bucket.name()); !damages.empty()) {
+      if (!interrupted())
+        std::cerr << fmt::format("{}: this backup gets all keys of bucket {} anew\n", damages.front(), bucket.name());
       chain.clear();
     }
   }
-  if (chain.size() >= chain_max)
-    chain.clear();
   bucket.whole = chain.empty();
   chains_.push_back(std::move(chain));
   point_.buckets.push_back(std::move(bucket));
@@ -144,22 +163,49 @@ void backup_run::choose_chain(saved_bucket bucket) {
 
 bool backup_run::save_bucket(size_t number) {
   constexpr int tries_max = 5;
-  const auto& bucket = point_.buckets[number];
-  auto by_snapshots = text_in(bucket.settings, "mode") == "strong";
-  for (auto tries = 1;; ++tries) {
-    auto setback = bucket_saver::setback::none;
-    if (try_bucket(number, by_snapshots, setback))
-      return true;
-    if (setback == bucket_saver::setback::none || tries >= tries_max)
-      return false;
-    by_snapshots = setback != bucket_saver::setback::no_snapshots;
+  auto& bucket = point_.buckets[number];
+  method how{text_in(bucket.settings, "mode") == "strong", {}};
+  auto last = try_bucket(number, how);
+  for (auto tries = 1; last == outcome::try_again && tries < tries_max; ++tries) {
     progress_->clear();
     std::cerr << fmt::format("bucket {} is {}: {}\n", bucket.name(),
-                             by_snapshots ? "read again" : "saved key by key, not as of one moment",
+                             how.by_snapshots ? "read again" : "saved key by key, not as of one moment",
                              harmless(std::exchange(why_, {})));
-    if (by_snapshots) // A damaged or failed primary needs a moment to be replaced.
+    if (how.by_snapshots) // A damaged or failed primary needs a moment to be replaced.
       std::this_thread::sleep_for(std::chrono::milliseconds{400} * tries);
+    last = try_bucket(number, how);
   }
+  if (last == outcome::stopped || interrupted())
+    return false;
+  if (last != outcome::saved) {
+    nodes_.shorten_patience(patience_after_gap);
+    if (!nodes_.move_on() || !nodes_.ask_status())
+      return false;
+    bucket.covered.gap = "keys may be missing: " + std::exchange(why_, {});
+  }
+  return bucket.covered.gap.empty() || count_keys(number);
+}
+
+bool backup_run::count_keys(size_t number) {
+  auto& bucket = point_.buckets[number];
+  auto chain = chains_[number];
+  chain.push_back(&bucket);
+  merged_keys all{archive_.target(), chain, false, order_of(bucket, point_)};
+  for (bucket.keys = 0; all.next();)
+    ++bucket.keys;
+  why_ = all.error();
+  return why_.empty();
+}
+
+/// A scan for a prefix that hardly any key has visits each partition once.
+bool backup_run::finds_lost_partitions(const std::string& name, method& how) {
+  auto& survey = how.survey.emplace(nodes_, *nodes_.find_bucket(name), scan_scope{"crema:survey:*", {}, false});
+  survey.accept_gaps();
+  do {
+    if (!survey.next())
+      return false;
+  } while (survey.cursor() != "0");
+  return survey.gaps().size() < survey.bucket().partitions;
 }
 
 bool backup_run::look_for_sharding(const std::string& name, std::optional<saved_bucket>& sharded) {
@@ -171,64 +217,84 @@ bool backup_run::look_for_sharding(const std::string& name, std::optional<saved_
   for (const auto& b : list_in(*status, "buckets"))
     if (text_in(b, "name") == name && text_in(b, "transactions") == "slot")
       sharded = empty_bucket_like(b, point_);
-  return true;
+  if (sharded && !nodes_.learn_partitions())
+    why_ = nodes_.why();
+  return why_.empty();
 }
 
-bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback) {
+backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   auto& bucket = point_.buckets[number];
   auto order = order_of(bucket, point_);
   merged_keys known{archive_.target(), chains_[number], false, order};
   if (!save_point()) // It makes the folder.
-    return false;
+    return outcome::stopped;
+  if (!nodes_.select(bucket.name())) {
+    why_ = nodes_.why();
+    return outcome::unreadable;
+  }
   part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name()};
+  auto is_writable = true;
   auto end_part = [&] {
-    auto good = out.finish();
+    is_writable = is_writable && out.finish();
     bucket.parts = out.parts();
     bucket.needs = out.needs();
-    return good && save_point();
+    return is_writable = is_writable && save_point();
   };
-  bucket_saver saver{nodes_, known, out, order, failures_, [&](uint64_t looked_at) {
+  bucket_saver saver{nodes_, known, out, order, summary_.errors, [&](uint64_t looked_at) {
                        looked_at_ += looked_at;
                        progress_->show(looked_at_, bytes_ + out.bytes(), looked_at_);
                        return !out.is_long() || end_part();
                      }};
   auto looked_at_before = looked_at_;
-  auto whole = saver.save(bucket.name(), by_snapshots);
-  auto is_set_back = saver.set_back_by() != bucket_saver::setback::none;
+  bucket_scan scan{nodes_, *nodes_.find_bucket(bucket.name())};
+  const auto& source = how.by_snapshots && how.survey ? *how.survey : scan;
+  auto whole = how.by_snapshots ? saver.save_snapshots(bucket.name(), source.gaps()) : saver.save_key_by_key(scan);
+  auto setback = saver.set_back_by();
+  auto is_set_back = setback != bucket_saver::setback::none;
+  auto is_unreadable = !whole && is_writable && out.error().empty() && known.error().empty() && !interrupted();
   // A sharding ends a snapshot. A scan goes on in another order, in which the saver would skip keys.
   std::optional<saved_bucket> sharded;
-  if (order.one_partition && (is_set_back || !by_snapshots) && !look_for_sharding(bucket.name(), sharded))
-    return false;
-  if (is_set_back || sharded) {
+  if (order.one_partition && (is_set_back || !how.by_snapshots) && !look_for_sharding(bucket.name(), sharded))
+    return outcome::stopped;
+  auto can_read_some = is_unreadable && !is_set_back && how.by_snapshots && !order.one_partition && !how.survey &&
+                       finds_lost_partitions(bucket.name(), how);
+  if (is_set_back || sharded || can_read_some) {
     looked_at_ = looked_at_before;
-    auto parts = std::exchange(bucket.parts, {});
-    if (!save_point())
-      return false;
-    for (const auto& part : parts)
-      for (const auto* file : {&part.keys, &part.values})
-        if (auto removed = archive_.target().remove(file->name); !removed) {
-          why_ = removed.error().text;
-          return false;
-        }
-    setback = saver.set_back_by();
-    why_ = saver.error();
+    if (!discard_parts(bucket))
+      return outcome::stopped;
+    why_ = sharded ? "it has been sharded" : saver.error();
+    how.by_snapshots = sharded || setback != bucket_saver::setback::no_snapshots;
     if (sharded) {
       bucket = std::move(*sharded);
       chains_[number].clear();
-      setback = bucket_saver::setback::snapshot_ended;
-      why_ = "it has been sharded";
     }
-    return false;
+    return outcome::try_again;
   }
   bucket.keys = saver.keys();
   bucket.missing = saver.missing();
-  auto ended = end_part(); // Also of one that was interrupted: nothing need be read twice.
-  changed_ += ended ? saver.changed() : 0;
-  gone_ += ended ? saver.gone() : 0;
+  bucket.covered = source.covered();
   bytes_ += out.bytes();
-  if (!whole || !ended)
-    why_ = !saver.error().empty() ? saver.error() : !out.error().empty() ? out.error() : why_;
-  return whole && ended;
+  if (!end_part()) { // Also of a try that was interrupted: nothing need be read twice.
+    why_ = !out.error().empty() ? out.error() : why_;
+    return outcome::stopped;
+  }
+  summary_.changed += saver.changed();
+  summary_.gone += saver.gone();
+  why_ = saver.error();
+  return whole ? outcome::saved : is_unreadable ? outcome::unreadable : outcome::stopped;
+}
+
+bool backup_run::discard_parts(saved_bucket& bucket) {
+  auto parts = std::exchange(bucket.parts, {});
+  if (!save_point())
+    return false;
+  for (const auto& part : parts)
+    for (const auto* file : {&part.keys, &part.values})
+      if (auto removed = archive_.target().remove(file->name); !removed) {
+        why_ = removed.error().text;
+        return false;
+      }
+  return true;
 }
 
 bool backup_run::save_point() {
@@ -245,30 +311,22 @@ void backup_run::save_users() {
       point_.users.push_back(std::move(user.text));
   else
     point_.users_missing = told ? without_code(told->text) : nodes_.why();
-  if (!point_.users_missing.empty()) {
-    progress_->clear();
-    std::cerr << "users and their rights are not in this backup: " << harmless(point_.users_missing) << "\n";
-  }
+  if (!point_.users_missing.empty())
+    (told ? point_.refused : point_.gaps)
+        .push_back("users and their rights are not in this backup: " + point_.users_missing);
 }
 
 void backup_run::save_settings() {
-  for (const auto& note : save_cluster_settings(nodes_, point_.settings)) {
-    progress_->clear();
-    std::cerr << harmless(note) << "\n";
-  }
+  for (auto& x : save_cluster_settings(nodes_, point_.settings))
+    (is_cluster_lost(x) ? point_.gaps : point_.refused).push_back(std::move(x.text));
 }
 
-int backup_run::stop() {
+void backup_run::stop() {
   progress_->clear();
-  failures_.tell();
-  failed(why_);
-  if (point_.bytes() == 0)
-    archive_.drop(point_.number);
-  std::cerr << fmt::format("earlier backups are as they were, and {} keys need not be read again; to go on: crema "
-                           "backup {}{}{}\n",
-                           changed_, shell_word(o_.directory), same_options(o_),
-                           o_.keep > 0 ? fmt::format(" --keep {}", o_.keep) : "");
-  return exit_failure;
+  point_.complete = false;
+  summary_.errors.add(interrupted() ? "interrupted" : why_);
+  if (point_.bytes() == 0 && !archive_.drop(point_.number))
+    summary_.errors.add(archive_.error());
 }
 
 } // namespace crema::cli

@@ -3,6 +3,7 @@
 
 #include "apps/backup/archive.hpp"
 #include "apps/backup/bucket_saver.hpp"
+#include "apps/backup/damage_check.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/options.hpp"
 #include "apps/transfer/pipeline.hpp"
@@ -18,41 +19,67 @@ namespace crema::cli {
 
 struct backup_options : transfer_options {
   std::string directory;
-  uint32_t keep = 0; ///< So many backups; 0: all.
-  bool list = false, check = false;
+  uint32_t keep = 0;                ///< So many backups; 0: all.
+  std::vector<std::string> buckets; ///< Names or dbs; empty: all.
+  bool full = false, list = false, check = false, json = false;
+};
+
+/// What a run has done.
+struct backup_summary {
+  backup_point point; ///< Its number is 0 if the run has not begun, and it is not `complete` if the run has stopped.
+  uint64_t changed = 0, gone = 0;
+  uint64_t continues = 0;       ///< The interrupted backup on which it builds; 0: none.
+  std::vector<uint64_t> spared; ///< Old backups that --keep has not removed, because they are the last whole ones.
+  failures errors;
 };
 
 class backup_run {
 public:
-  backup_run(const backup_options& o, archive& backups)
-      : o_(o), archive_(backups), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate) {}
+  backup_run(const backup_options& o, archive& backups, damage_check& check, backup_summary& summary)
+      : o_(o), archive_(backups), check_(check), summary_(summary), point_(summary.point),
+        nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate) {}
 
-  /// @returns the exit code.
-  int run();
+  /// Saves what it can. A bucket that cannot be read gets a gap. The run stops only if it is interrupted, cannot write
+  /// its files, or reaches no node at all.
+  void run();
 
 private:
+  /// How a bucket is read.
+  struct method {
+    bool by_snapshots = false;
+    std::optional<bucket_scan> survey; ///< Has found the partitions of a strong bucket that cannot be read.
+  };
+  enum class outcome : uint8_t { saved, try_again, unreadable, stopped };
+
   /// What the cluster is like. @returns false, with the reason in `why_`; so do the others.
   bool look();
+  bool is_own_directory();
   bool may_read_all();
+  bool choose_buckets(const nlohmann::json& status);
   void choose_chain(saved_bucket bucket);
   /// Sets `sharded` to the bucket's new form if it is not in one partition any more.
   bool look_for_sharding(const std::string& name, std::optional<saved_bucket>& sharded);
   bool save_bucket(size_t number);
-  /// Keeps nothing of a try that has met a setback, since a later one reads the bucket as of another moment.
-  bool try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback);
+  /// Keeps nothing of a try that is to be repeated, since a later one reads the bucket as of another moment.
+  outcome try_bucket(size_t number, method& how);
+  bool finds_lost_partitions(const std::string& name, method& how);
+  bool discard_parts(saved_bucket& bucket);
+  /// Counts the keys of a bucket with a gap, of which some come from earlier backups.
+  bool count_keys(size_t number);
   void save_users();
   void save_settings();
   bool save_point();
-  int stop();
+  void stop();
 
   const backup_options& o_;
   archive& archive_;
+  damage_check& check_;
+  backup_summary& summary_;
+  backup_point& point_;
   pipeline nodes_;
   std::unique_ptr<progress> progress_;
-  failures failures_;
-  backup_point point_;
   std::vector<bucket_chain> chains_; ///< What is saved already, by bucket.
-  uint64_t looked_at_ = 0, changed_ = 0, gone_ = 0, bytes_ = 0;
+  uint64_t looked_at_ = 0, bytes_ = 0;
   std::string why_;
 };
 

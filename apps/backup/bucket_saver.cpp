@@ -44,24 +44,26 @@ bool bucket_saver::goes_on() {
   return out_.error().empty() || fail(out_.error());
 }
 
-bool bucket_saver::save(const std::string& bucket, bool by_snapshots) {
+void bucket_saver::begin(const std::string& bucket, const bucket_scan::partition_gaps& gaps) {
   bucket_ = bucket;
+  gaps_ = &gaps;
   next_known_ = known_.next();
-  if (!nodes_.select(bucket))
-    return lost_nodes();
-  if (!by_snapshots && !save_key_by_key())
-    return false;
-  if (by_snapshots && !(order_.one_partition ? open_whole() : open_cut()))
-    return false;
-  for (uint32_t partition = 0; by_snapshots && partition < (order_.one_partition ? 1 : order_.partitions); ++partition)
-    if (!save_partition(partition))
-      return false;
-  while (next_known_ && goes_on()) {
-    out_.write({next_known_->key, {}, {}});
-    ++gone_;
-    next_known_ = known_.next();
-  }
+}
+
+bool bucket_saver::finish() {
+  for (; next_known_ && goes_on(); next_known_ = known_.next())
+    write_gone(next_known_->key);
   return known_.error().empty() ? goes_on() : fail(known_.error());
+}
+
+bool bucket_saver::save_snapshots(const std::string& bucket, const bucket_scan::partition_gaps& skipped) {
+  begin(bucket, skipped);
+  if (skipped.empty() && !(order_.one_partition ? open_whole() : open_cut()))
+    return false;
+  for (uint32_t partition = 0; partition < (order_.one_partition ? 1 : order_.partitions); ++partition)
+    if (skipped.count(partition) == 0 && !save_partition(partition))
+      return false;
+  return finish();
 }
 
 std::optional<resp_reply> bucket_saver::ask_snapshot(const std::vector<std::string>& words) {
@@ -140,7 +142,10 @@ bool bucket_saver::save_partition(uint32_t partition) {
     auto& parts = listed->elements;
     if (parts.size() != 3 || parts[1].elements.size() != parts[2].elements.size())
       return fail("the reply to KV.SNAPSHOT cannot be read");
-    if (!compare(parts[1].elements))
+    std::vector<std::string> keys;
+    for (auto& x : parts[1].elements)
+      keys.push_back(std::move(x.text));
+    if (!compare(keys))
       return false;
     auto version = parts[2].elements.begin();
     for (auto& x : page_)
@@ -148,9 +153,9 @@ bool bucket_saver::save_partition(uint32_t partition) {
         x.changed = version++->text != x.before;
         ++keys_;
       }
-    if (!read_from_snapshot({number, id}) || !keep_cut_open() || !after_page_(parts[1].elements.size()))
+    if (!read_from_snapshot({number, id}) || !keep_cut_open() || !after_page_(keys.size()))
       return fail(out_.error());
-    if (!nodes_.pace(parts[1].elements.size()))
+    if (!nodes_.pace(keys.size()))
       return lost_nodes();
     after = parts[0].what == reply_kind::nil ? std::nullopt : std::optional{parts[0].text};
   }
@@ -213,63 +218,61 @@ bool bucket_saver::save_collection(const open_snapshot& from, const looked_at& x
   return true;
 }
 
-bool bucket_saver::save_key_by_key() {
-  std::string cursor = "0";
+bool bucket_saver::save_key_by_key(bucket_scan& scan) {
+  begin(scan.bucket().name, scan.gaps());
   do {
-    auto listed = nodes_.ask({"SCAN", cursor, "COUNT", "1000"});
+    auto listed = scan.next();
     if (!listed)
-      return lost_nodes();
-    if (listed->what != reply_kind::array || listed->elements.size() != 2)
-      return fail(listed->is_error() ? without_code(listed->text) : "the reply to SCAN cannot be read");
-    if (!compare(listed->elements[1].elements) || !ask_versions() || !read_changed() ||
-        !after_page_(listed->elements[1].elements.size()))
+      return fail(listed.error().text);
+    if (!compare(*listed) || !ask_versions(scan) || !read_changed(scan) || !after_page_(listed->size()))
       return fail(out_.error());
-    cursor = listed->elements[0].text;
-  } while (cursor != "0");
-  return true;
+  } while (scan.cursor() != "0");
+  return finish();
 }
 
 /// What is saved and not listed any more is gone.
-bool bucket_saver::compare(const std::vector<resp_reply>& listed) {
+bool bucket_saver::compare(const std::vector<std::string>& listed) {
   page_.clear();
   written_ = 0;
   const std::string* before = nullptr;
-  for (const auto& x : listed) {
-    if (before != nullptr && order_.before(x.text, *before)) // Others would be taken for ones that are gone.
+  for (const auto& key : listed) {
+    if (before != nullptr && order_.before(key, *before)) // Others would be taken for ones that are gone.
       return fail("the node lists keys in an order that this program does not know: it is of another release");
-    before = &x.text;
-    if (!last_.empty() && !order_.before(last_, x.text)) // Another node has begun its partition anew.
+    before = &key;
+    if (!last_.empty() && !order_.before(last_, key)) // Another node has begun its partition anew.
       continue;
-    for (; next_known_ && order_.before(next_known_->key, x.text); next_known_ = known_.next())
+    for (; next_known_ && order_.before(next_known_->key, key); next_known_ = known_.next())
       page_.push_back({std::move(next_known_->key), std::move(next_known_->version), false, false});
-    auto& now = page_.emplace_back(looked_at{x.text, {}, true, true});
-    if (next_known_ && next_known_->key == x.text) {
+    auto& now = page_.emplace_back(looked_at{key, {}, true, true});
+    if (next_known_ && next_known_->key == key) {
       now.before = std::move(next_known_->version);
       next_known_ = known_.next();
     }
-    last_ = x.text;
+    last_ = key;
   }
   return known_.error().empty() || fail(known_.error());
 }
 
-bool bucket_saver::ask_versions() {
-  for (auto& x : page_) {
-    if (!x.listed || x.before.empty())
-      continue;
-    auto answered = [&x](const std::vector<resp_reply>& replies) { x.changed = replies.front().text != x.before; };
-    if (!nodes_.send({{{"KV.VERSION", x.key}}, answered}))
-      return lost_nodes();
-    if (!goes_on())
-      return false;
-  }
-  return nodes_.finish() || lost_nodes();
+bool bucket_saver::ask_versions(bucket_scan& scan) {
+  std::vector<looked_at*> known;
+  std::vector<bucket_scan::request> requests;
+  for (auto& x : page_)
+    if (x.listed && !x.before.empty()) {
+      known.push_back(&x);
+      requests.push_back({x.key, {{"KV.VERSION", x.key}}});
+    }
+  auto done = scan.read(requests, [&known](size_t i, const std::vector<resp_reply>& replies) {
+    known[i]->changed = replies.front().text != known[i]->before;
+    return true;
+  });
+  return done ? goes_on() : fail(done.error().text);
 }
 
-bool bucket_saver::save_by_scan(const looked_at& x) {
-  auto found = scan_collection(nodes_, x.key);
+bool bucket_saver::save_by_scan(bucket_scan& scan, const looked_at& x) {
+  auto found = scan_collection(scan, x.key);
   if (!found) {
     if (is_cluster_lost(found.error()))
-      lost_nodes();
+      fail(found.error().text);
     else
       could_not_read(x, found.error().text);
     return true;
@@ -283,45 +286,58 @@ bool bucket_saver::save_by_scan(const looked_at& x) {
   return true;
 }
 
-bool bucket_saver::read_changed() {
-  std::vector<std::string> changed;
-  for (const auto& x : page_)
-    if (x.changed)
-      changed.push_back(x.key);
-  auto large = keys_to_scan(nodes_, bucket_, changed);
-  if (!large)
-    return lost_nodes();
+bool bucket_saver::read_changed(bucket_scan& scan) {
+  std::vector<looked_at*> changed;
+  std::vector<std::string> keys;
   for (auto& x : page_) {
-    if (!x.listed)
-      continue;
-    ++keys_;
-    if (!x.changed)
-      continue;
-    auto answered = [this, &x](std::vector<resp_reply>& replies) { write_reply(x, replies.front()); };
-    auto is_scanned = large->count(x.key) > 0 && save_by_scan(x);
-    if (!is_scanned && !nodes_.send({{{"KV.VERSION", x.key, "VALUES"}}, answered}))
-      return lost_nodes();
-    if (!error_.empty() || !goes_on())
-      return false;
+    keys_ += x.listed ? 1 : 0;
+    if (x.changed) {
+      changed.push_back(&x);
+      keys.push_back(x.key);
+    }
   }
-  if (!nodes_.finish())
-    return lost_nodes();
+  auto large = keys_to_scan(scan, keys);
+  if (!large)
+    return fail(large.error().text);
+  for (size_t first = 0; first < keys.size() && error_.empty() && goes_on();) {
+    if (large->erase(keys[first]) > 0 && save_by_scan(scan, *changed[first])) {
+      ++first;
+      continue;
+    }
+    std::vector<bucket_scan::request> requests; // Up to the next large collection.
+    for (auto i = first; i < keys.size() && large->count(keys[i]) == 0; ++i)
+      requests.push_back({keys[i], {{"KV.VERSION", keys[i], "VALUES"}}});
+    auto done = scan.read(requests, [&](size_t i, std::vector<resp_reply>& replies) {
+      write_reply(*changed[first + i], replies.front());
+      return goes_on();
+    });
+    if (!done)
+      return fail(done.error().text);
+    first += requests.size();
+  }
+  if (!error_.empty())
+    return false;
   write_gone(page_.size());
   return goes_on();
 }
 
 void bucket_saver::write_gone(size_t until) {
   for (; written_ < until; ++written_)
-    if (const auto& x = page_[written_]; !x.listed) {
-      out_.write({x.key, {}, {}}); // An error is seen by goes_on().
-      ++gone_;
-    }
+    if (const auto& x = page_[written_]; !x.listed)
+      write_gone(x.key);
+}
+
+void bucket_saver::write_gone(const std::string& key) {
+  if (gaps_->count(order_.partition_of(key)) > 0)
+    return;
+  out_.write({key, {}, {}}); // An error is seen by goes_on().
+  ++gone_;
 }
 
 /// Replies come in the order of the page.
 void bucket_saver::write_reply(looked_at& x, resp_reply& told) {
   write_gone(static_cast<size_t>(&x - page_.data()));
-  if (told.what == reply_kind::nil) { // Since it was listed.
+  if (told.what == reply_kind::nil) { // Some owners had not seen its deletion, or it was deleted since.
     --keys_;
     x.listed = x.before.empty();
     return;

@@ -1,10 +1,11 @@
 // Saves what has changed in one bucket since the backup before: compares the versions of all keys with those that are
 // saved already, and reads only the values of others. A strong bucket is read from a snapshot of each partition, and
-// these are opened at one moment.
+// these are opened at one moment. In a partition that cannot be read in full, no key is recorded as gone.
 #pragma once
 
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/part_writer.hpp"
+#include "apps/transfer/bucket_scan.hpp"
 #include "apps/transfer/collection_export.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/pipeline.hpp"
@@ -26,9 +27,12 @@ public:
                std::function<bool(uint64_t)> after_page)
       : nodes_(nodes), known_(known), out_(out), order_(order), failures_(failed), after_page_(std::move(after_page)) {}
 
-  /// @returns false, and error() says why, if it did not get to the end. What is written is right all the same.
-  bool save(const std::string& bucket, bool by_snapshots);
-  /// Why save() has failed, if another try may succeed.
+  /// Both return false, and error() says why, if they did not get to the end. What is written is right all the same.
+  /// @param skipped the partitions that cannot be read now. With any, the others are not saved as of one moment.
+  /// @pre The bucket is selected.
+  bool save_snapshots(const std::string& bucket, const bucket_scan::partition_gaps& skipped);
+  bool save_key_by_key(bucket_scan& scan);
+  /// Why save_snapshots() has failed, if another try may succeed.
   enum class setback : uint8_t { none, snapshot_ended, no_snapshots };
   setback set_back_by() const { return setback_; }
 
@@ -48,7 +52,8 @@ private:
 
   bool fail(std::string why);
   bool lost_nodes();
-  bool save_key_by_key();
+  void begin(const std::string& bucket, const bucket_scan::partition_gaps& gaps);
+  bool finish();
   bool open_whole();
   bool open_cut();
   bool keep_cut_open();
@@ -58,14 +63,15 @@ private:
   std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
   bool check_snapshot_reply(const resp_reply& told);
   bool fail_snapshot(std::string error);
-  bool compare(const std::vector<resp_reply>& listed);
-  bool ask_versions();
-  bool read_changed();
+  bool compare(const std::vector<std::string>& listed);
+  bool ask_versions(bucket_scan& scan);
+  bool read_changed(bucket_scan& scan);
   /// @returns false if the key is no collection, so that it still has to be read.
-  bool save_by_scan(const looked_at& x);
+  bool save_by_scan(bucket_scan& scan, const looked_at& x);
   void write_reply(looked_at& x, resp_reply& told);
   /// All that are gone before this one.
   void write_gone(size_t until);
+  void write_gone(const std::string& key);
   void could_not_read(const looked_at& x, const std::string& why);
   bool goes_on();
 
@@ -77,6 +83,7 @@ private:
   std::function<bool(uint64_t)> after_page_;
 
   std::string bucket_;
+  const bucket_scan::partition_gaps* gaps_ = nullptr;
   std::deque<open_snapshot> cut_; ///< The snapshots of the partitions that have not been begun.
   std::chrono::steady_clock::time_point cut_used_at_;
   std::optional<saved_key> next_known_;

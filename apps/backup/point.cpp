@@ -1,5 +1,6 @@
 #include "apps/backup/point.hpp"
 
+#include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
 #include "gateway/http/body_text.hpp"
@@ -37,6 +38,23 @@ bool flag_in(const json& tree, const char* name) {
   return found != tree.end() && *found == true;
 }
 
+/// The text of an error may quote bytes that are not UTF-8.
+json as_utf8(const json& texts) { return parse_json(json_text(texts)); }
+
+json json_of(const coverage& x) { return as_utf8({{"unread", x.unread}, {"lacking", x.lacking}, {"gap", x.gap}}); }
+
+coverage coverage_in(const json& tree) {
+  auto unread = config::texts_in(tree, "unread"), lacking = config::texts_in(tree, "lacking");
+  return {{unread.begin(), unread.end()}, {lacking.begin(), lacking.end()}, text_in(tree, "gap")};
+}
+
+/// {"NAME": text}, or {"NAME_base64": text}.
+json bytes_as(const char* name, const std::string& bytes) {
+  nlohmann::ordered_json object;
+  gateway::http::put_bytes(object, name, bytes);
+  return {{object.begin().key(), object.front().get<std::string>()}};
+}
+
 saved_bucket bucket_in(const json& tree) {
   saved_bucket x;
   x.settings = tree.value("settings", json::object());
@@ -44,6 +62,7 @@ saved_bucket bucket_in(const json& tree) {
   x.keys = number_in(tree, "keys");
   x.missing = number_in(tree, "missing");
   x.partitions = number_in(tree, "partitions");
+  x.covered = coverage_in(tree.value("coverage", json::object()));
   for (const auto& part : list_in(tree, "parts"))
     if (file_in(part, "keys").name == collections_marker)
       x.needs = saved_bucket::feature::collections;
@@ -88,6 +107,42 @@ uint64_t backup_point::bytes() const {
   return sum;
 }
 
+bool backup_point::is_partial() const {
+  return !gaps.empty() || std::any_of(buckets.begin(), buckets.end(),
+                                      [](const auto& b) { return b.missing > 0 || !b.covered.gap.empty(); });
+}
+
+std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket) {
+  coverage_report report;
+  for (const auto& b : x.buckets) {
+    auto covered = b.covered;
+    if (b.missing > 0)
+      covered.gap += (covered.gap.empty() ? "" : "; ") + std::to_string(b.missing) + " keys could not be read";
+    if (bucket.empty() || b.is_called(bucket))
+      report.add(b.name(), covered);
+  }
+  auto marks = report.gaps();
+  auto add = [&marks](const std::vector<std::string>& more) { marks.insert(marks.end(), more.begin(), more.end()); };
+  if (bucket.empty())
+    add(x.gaps);
+  add(report.warnings());
+  if (bucket.empty())
+    add(x.refused);
+  if (bucket.empty() && !x.left_out.empty())
+    marks.push_back("--bucket has left out " + joined(x.left_out));
+  return marks;
+}
+
+std::string state_of(const backup_point& x) {
+  if (!x.complete || x.is_partial())
+    return x.complete ? "partial" : "interrupted";
+  std::set<std::string> lacking;
+  for (const auto& b : x.buckets)
+    lacking.insert(b.covered.lacking.begin(), b.covered.lacking.end());
+  return lacking.empty() ? "complete"
+                         : "complete except for the last writes of " + joined({lacking.begin(), lacking.end()});
+}
+
 std::string to_text(const backup_point& x) {
   auto buckets = json::array();
   for (const auto& b : x.buckets) {
@@ -107,17 +162,32 @@ std::string to_text(const backup_point& x) {
                        {"parts", std::move(parts)}});
     if (b.partitions != 0)
       buckets.back()["partitions"] = b.partitions;
+    if (!b.covered.unread.empty() || !b.covered.gap.empty())
+      buckets.back()["coverage"] = json_of(b.covered);
   }
-  json tree{{"format", format_of_backups},     {"number", x.number},           {"cluster", x.cluster},
-            {"cluster_id", x.cluster_id},      {"founding_id", x.founding_id}, {"nodes", x.nodes},
-            {"partitions", x.partitions},      {"begun_ms", x.begun_ms},       {"ended_ms", x.ended_ms},
-            {"complete", x.complete},          {"buckets", buckets},           {"users", x.users},
-            {"users_missing", x.users_missing}};
-  for (const auto& code : x.settings.libraries) {
-    nlohmann::ordered_json library;
-    gateway::http::put_bytes(library, "code", code);
-    tree["libraries"].push_back({{library.begin().key(), library.front().get<std::string>()}});
-  }
+  json tree{{"format", format_of_backups},
+            {"number", x.number},
+            {"cluster", x.cluster},
+            {"cluster_id", x.cluster_id},
+            {"founding_id", x.founding_id},
+            {"nodes", x.nodes},
+            {"partitions", x.partitions},
+            {"begun_ms", x.begun_ms},
+            {"ended_ms", x.ended_ms},
+            {"complete", x.complete},
+            {"buckets", buckets},
+            {"users", json::array()},
+            {"users_missing", as_utf8(x.users_missing)}};
+  for (const auto& line : x.users) // Older releases take only text for a user.
+    if (auto user = bytes_as("line", line); user.contains("line"))
+      tree["users"].push_back(line);
+    else
+      tree["binary_users"].push_back(std::move(user));
+  for (const auto& [name, texts] : {std::pair{"left_out", &x.left_out}, {"gaps", &x.gaps}, {"refused", &x.refused}})
+    if (!texts->empty())
+      tree[name] = as_utf8(*texts);
+  for (const auto& code : x.settings.libraries)
+    tree["libraries"].push_back(bytes_as("code", code));
   if (!x.settings.keyspace_events.empty())
     tree["keyspace_events"] = x.settings.keyspace_events;
   for (const auto& [name, value] : x.settings.others)
@@ -145,6 +215,11 @@ std::optional<backup_point> point_in(std::string_view text) {
   x.ended_ms = number_in(tree, "ended_ms");
   x.complete = flag_in(tree, "complete");
   x.users = config::texts_in(tree, "users");
+  for (const auto& user : list_in(tree, "binary_users"))
+    x.users.push_back(gateway::http::get_bytes(user, "line").value_or(""));
+  x.left_out = config::texts_in(tree, "left_out");
+  x.gaps = config::texts_in(tree, "gaps");
+  x.refused = config::texts_in(tree, "refused");
   x.users_missing = text_in(tree, "users_missing");
   for (const auto& library : list_in(tree, "libraries"))
     x.settings.libraries.push_back(gateway::http::get_bytes(library, "code").value_or(""));

@@ -3,6 +3,7 @@
 
 #include "apps/backup/packed_file.hpp"
 #include "apps/transfer/cluster_settings.hpp"
+#include "apps/transfer/coverage.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -32,7 +33,11 @@ struct saved_bucket {
   /// The newest feature that its own parts use.
   enum class feature : uint8_t { strings, collections, field_deadlines };
   feature needs = feature::strings;
+  /// With a gap, the keys that could not be read are as the backup before has them, or not there.
+  coverage covered{};
 
+  /// True if a key that the backup lacks may have existed when it began.
+  bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }
   std::string name() const;
   bool is_called(const std::string& name_or_db) const;
   /// The settings that decide how its keys are saved: "eventual, siblings", "strong, transactions: slot".
@@ -40,22 +45,33 @@ struct saved_bucket {
 };
 
 struct backup_point {
-  uint64_t number = 0; ///< From 1 on, without gaps.
+  uint64_t number = 0; ///< From 1 on.
   std::string cluster;
   std::string cluster_id;  ///< Empty: an older release has made the backup, or ran on all nodes.
   std::string founding_id; ///< Distinguishes clusters that were founded from one file. Empty: no member knew it.
   uint64_t nodes = 0, partitions = 0;
   uint64_t begun_ms = 0, ended_ms = 0; ///< Since 1970.
-  bool complete = false;               ///< Else it was interrupted, and only helps the next one.
+  bool complete = false;               ///< The run has ended. Else it was interrupted, and only helps the next one.
   std::vector<saved_bucket> buckets;
   std::vector<std::string> users; ///< As ACL LIST tells them.
   std::string users_missing;      ///< Why they are not there.
   cluster_settings settings;
+  std::vector<std::string> left_out; ///< The buckets that --bucket has not chosen.
+  std::vector<std::string> gaps;     ///< Why the list of buckets, the users or the settings may be wrong.
+  std::vector<std::string> refused;  ///< The users and settings that the backup's user may not read, in words.
 
+  /// True if its run has failed for something that it lacks.
+  bool is_partial() const;
   const saved_bucket* find_bucket(const std::string& name) const;
   uint64_t keys() const;
   uint64_t bytes() const; ///< Of its own files.
 };
+
+/// What a backup may lack, in sentences: first the causes of is_partial(), then the warnings.
+/// @param bucket a name or db: only what concerns this one.
+std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket = "");
+/// "complete", "complete except for the last writes of n3", "partial" or "interrupted".
+std::string state_of(const backup_point& x);
 
 std::string to_text(const backup_point& x);
 /// @returns nothing if the text is not what to_text() has made.

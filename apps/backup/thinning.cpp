@@ -10,54 +10,115 @@ namespace crema::cli {
 
 namespace {
 
-/// Null: there are not many more. To remove one takes as long as to remove some: the whole data are written anew.
-const backup_point* oldest_to_keep(const std::vector<backup_point>& points, uint32_t count) {
-  auto complete = std::count_if(points.begin(), points.end(), [](const auto& x) { return x.complete; });
-  if (complete <= int64_t{count} + count / 4)
-    return nullptr;
-  for (auto x = points.rbegin(); x != points.rend(); ++x)
-    if (x->complete && --count == 0)
-      return x->number > points.front().number ? &*x : nullptr;
+/// To remove one takes as long as to remove some, because all data are written anew.
+bool has_many_more(const std::vector<backup_point>& points, uint32_t count) {
+  return std::count_if(points.begin(), points.end(), [](const auto& x) { return x.complete; }) >
+         int64_t{count} + count / 4;
+}
+
+/// The newest backup that can be restored and for which `is_wanted` holds; null if there is none. Fails if a file
+/// cannot be checked, because it may be the only sound one.
+template <class Predicate>
+result<const backup_point*> newest_intact(const archive& backups, damage_check& check, Predicate is_wanted) {
+  for (auto x = backups.points().rbegin(); x != backups.points().rend(); ++x) {
+    if (!x->complete || !is_wanted(*x))
+      continue;
+    auto damages = check.of(*x);
+    if (damages.empty())
+      return &*x;
+    if (interrupted())
+      return fail("interrupted");
+    if (std::all_of(damages.begin(), damages.end(),
+                    [](const auto& what) { return what.find("cannot be read") != std::string::npos; }))
+      return fail(damages.front());
+  }
   return nullptr;
 }
 
-/// The whole bucket as one. @returns why not.
-std::string join_chain(const archive& backups, const backup_point& point, const bucket_chain& chain,
-                       saved_bucket& bucket) {
+result<std::vector<const backup_point*>> last_whole_ones(const archive& backups, damage_check& check) {
+  std::vector<const backup_point*> found;
+  CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [](const backup_point& x) {
+              return x.gaps.empty() && x.left_out.empty() &&
+                     std::none_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return b.may_lack_keys(); });
+            }));
+  auto names = backups.points().back().left_out;
+  for (const auto& b : backups.points().back().buckets)
+    names.push_back(b.name());
+  for (const auto& name : names) {
+    CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [&name](const backup_point& x) {
+                const auto* bucket = x.find_bucket(name);
+                return bucket != nullptr && !bucket->may_lack_keys();
+              }));
+  }
+  return found;
+}
+
+/// Writes the whole bucket as one.
+result<void> join_chain(archive& backups, const backup_point& point, saved_bucket& bucket) {
+  auto chain = backups.chain_of(point, bucket.name());
+  if (chain.empty())
+    return fail(backups.error());
   merged_keys all{backups.target(), chain, true, order_of(bucket, point)};
   // No bucket has a + in its name.
   part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + "+all"};
   while (auto x = all.next()) {
     if (interrupted())
-      return "interrupted";
+      return fail("interrupted");
     if (!out.write(*x) || (out.is_long() && !out.finish()))
-      return out.error();
+      return fail(out.error());
   }
   if (!all.error().empty() || !out.finish())
-    return !all.error().empty() ? all.error() : out.error();
+    return fail(!all.error().empty() ? all.error() : out.error());
   bucket.parts = out.parts();
   bucket.needs = out.needs();
   bucket.whole = true;
-  return "";
+  return {};
+}
+
+/// Makes a backup independent of those before it.
+result<backup_point> detach(archive& backups, const backup_point& point) {
+  auto joined = point;
+  for (auto& bucket : joined.buckets)
+    if (!bucket.whole)
+      CREMA_CHECK(join_chain(backups, point, bucket));
+  if (!backups.save(joined))
+    return fail(backups.error());
+  return joined;
 }
 
 } // namespace
 
-std::string keep_newest(archive& backups, uint32_t count) {
-  const auto* oldest = oldest_to_keep(backups.points(), count);
-  if (oldest == nullptr)
-    return "";
-  auto joined = *oldest;
-  for (auto& bucket : joined.buckets) {
-    if (bucket.whole)
-      continue;
-    auto chain = backups.chain_of(*oldest, bucket.name());
-    auto why = chain.empty() ? backups.error() : join_chain(backups, *oldest, chain, bucket);
-    if (!why.empty())
-      return why;
+result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check, uint32_t count) {
+  std::vector<uint64_t> spared;
+  const auto& points = backups.points();
+  if (!has_many_more(points, count))
+    return spared;
+  const backup_point* oldest = nullptr;
+  for (uint32_t i = 0; i < count; ++i) {
+    auto below = oldest != nullptr ? oldest->number : UINT64_MAX;
+    CREMA_TRY(oldest, newest_intact(backups, check, [below](const auto& x) { return x.number < below; }));
+    if (oldest == nullptr)
+      return spared;
+  }
+  CREMA_TRY(auto whole_ones, last_whole_ones(backups, check));
+  std::vector<const backup_point*> staying{oldest};
+  std::vector<uint64_t> going; // The newest first, so that what is left can be restored at any moment.
+  for (auto x = points.rbegin(); x != points.rend(); ++x)
+    if (x->number < oldest->number && std::find(whole_ones.begin(), whole_ones.end(), &*x) != whole_ones.end()) {
+      staying.push_back(&*x);
+      spared.insert(spared.begin(), x->number);
+    } else if (x->number < oldest->number) {
+      going.push_back(x->number);
+    }
+  std::vector<backup_point> detached;
+  for (size_t i = 0; i < staying.size() && !going.empty() && staying[i]->number > going.back(); ++i) {
+    CREMA_TRY(detached.emplace_back(), detach(backups, *staying[i]));
   }
   // From here on nothing that stays needs what goes.
-  return backups.save(joined) && backups.forget_before(joined) ? "" : backups.error();
+  if (!std::all_of(going.begin(), going.end(), [&](uint64_t number) { return backups.drop(number); }) ||
+      !std::all_of(detached.begin(), detached.end(), [&](const auto& x) { return backups.remove_unused(x); }))
+    return fail(backups.error());
+  return spared;
 }
 
 } // namespace crema::cli

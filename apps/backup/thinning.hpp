@@ -1,15 +1,20 @@
 // `crema backup --keep N`: old backups go, and what newer ones need of them becomes a part of the oldest that stays.
+//
+// Invariant: the newest backup that is whole stays, and so does the newest whole copy of each bucket that the cluster
+// still has. A backup is whole if it has met every write quorum, lacks nothing, and its files are intact.
 #pragma once
 
 #include "apps/backup/archive.hpp"
+#include "apps/backup/damage_check.hpp"
+#include "base/result.hpp"
 
 #include <cstdint>
-#include <string>
+#include <vector>
 
 namespace crema::cli {
 
-/// @param count at least so many complete backups stay, and at most a quarter more. @returns why not; empty: done, or
-/// there was nothing to do.
-std::string keep_newest(archive& backups, uint32_t count);
+/// @param count at least so many backups that can be restored stay, and about a quarter more at most.
+/// @returns the older ones that stay because they are whole. @pre The newest backup has ended.
+result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check, uint32_t count);
 
 } // namespace crema::cli

@@ -1,11 +1,14 @@
-// crema dump: all keys of one bucket or of all, page by page as SCAN returns them.
+// crema dump: all keys of one bucket or of all, page by page as a bucket_scan returns them.
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
+#include "apps/ctl/status_table.hpp"
 #include "apps/dump/collection_commands.hpp"
 #include "apps/dump/collection_dumper.hpp"
 #include "apps/dump/output.hpp"
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
+#include "apps/dump/replica_audit.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/collection_scan.hpp"
 #include "apps/transfer/failures.hpp"
@@ -23,7 +26,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
 #include <memory>
 #include <utility>
 
@@ -47,7 +49,6 @@ struct dump_options : transfer_options {
 };
 
 class dump_run {
-  using kind = resp_reply::kind;
   static constexpr uint64_t guarded_bytes_max = 1 << 20; ///< Redis holds a transaction in memory.
 
 public:
@@ -55,6 +56,8 @@ public:
 
   int run() {
     if (!nodes_.open())
+      return failed(nodes_.why());
+    if (!o_.is_limited() && !learn_current_buckets())
       return failed(nodes_.why());
     if (auto code = choose_buckets(); code != exit_ok)
       return code;
@@ -70,7 +73,7 @@ public:
     if (!whole || !out_.finish())
       return stop();
     progress_->end("dumped", keys_, out_.bytes());
-    tell_left_out();
+    tell_coverage();
     for (const auto& note : rdb_ ? rdb_->notes() : std::vector<std::string>{})
       std::cerr << note << "\n";
     if (rdb_ && !o_.quiet)
@@ -80,6 +83,13 @@ public:
   }
 
 private:
+  bool learn_current_buckets() {
+    auto status = current_status(nodes_);
+    if (auto why = status ? why_outdated(*status) : ""; !why.empty())
+      failures_.add(std::move(why));
+    return status.has_value();
+  }
+
   int choose_buckets() {
     auto wanted = o_.bucket;
     if (!o_.cursor.empty()) {
@@ -131,53 +141,59 @@ private:
       if (!out_.write(select))
         return false;
     }
+    auto lost_keys = bucket.strong && !o_.is_limited() ? find_lost_keys(nodes_, bucket) : "";
+    bucket_scan scan{nodes_, bucket, {o_.match, o_.group, o_.reachable}, cursor_};
+    auto whole = dump_pages(scan);
+    auto covered = scan.covered();
+    if (!lost_keys.empty())
+      covered.gap += (covered.gap.empty() ? "keys are missing: " : "; ") + lost_keys;
+    coverage_.add(bucket.name, covered);
+    for (const auto& [why, partitions] : scan.left_out())
+      left_out_.push_back(fmt::format("left out of bucket {}: {} ({}): {}", bucket.name,
+                                      protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
+                                      why));
+    return whole;
+  }
+
+  bool dump_pages(bucket_scan& scan) {
     do {
-      auto page = nodes_.ask(scan_command());
-      if (!page)
-        return false;
-      if (page->what != kind::array || page->elements.size() != (o_.is_limited() ? 3 : 2)) {
-        refusal_ = page->is_error() ? without_code(page->text) : "the reply to SCAN cannot be read";
+      auto page = scan.next();
+      if (!page && (is_cluster_lost(page.error()) || !o_.bucket.empty())) {
+        refusal_ = page.error().text;
         return false;
       }
-      if (!dump_keys(page->elements[1].elements) || !end_guard() || !out_.end_page())
+      if (!page) { // For example, the user may not read this bucket.
+        coverage_.add(bucket_.name, {{}, {}, "keys are missing: " + page.error().text});
+        break;
+      }
+      if (!dump_keys(scan, std::move(*page)) || !end_guard() || !out_.end_page())
         return false;
       keys_kept_ = keys_;
-      if (o_.is_limited())
-        note_left_out(page->elements[2].elements);
-      cursor_ = page->elements[0].text;
+      cursor_ = scan.cursor();
     } while (cursor_ != "0");
+    cursor_ = "0";
     return true;
   }
 
-  std::vector<std::string> scan_command() const {
-    std::vector<std::string> words{"SCAN", cursor_, "MATCH", o_.match, "COUNT", "1000"};
-    if (!o_.group.empty())
-      words.insert(words.end(), {"GROUP", o_.group});
-    if (o_.reachable)
-      words.emplace_back("REACHABLE");
-    return words;
-  }
-
-  void note_left_out(const std::vector<resp_reply>& partitions) {
-    for (const auto& x : partitions)
-      if (x.elements.size() == 2)
-        left_out_[{bucket_.name, x.elements[1].text}].push_back(static_cast<uint32_t>(x.elements[0].integer));
-  }
-
-  /// Also with --quiet: a dump that is not complete must say so.
-  void tell_left_out() const {
-    for (const auto& [where, partitions] : left_out_)
-      std::cerr << fmt::format("left out of bucket {}: {} ({}): {}\n", where.first,
-                               protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
-                               where.second);
+  /// Also with --quiet: a dump that is not complete must say so. --reachable asks for whatever can be read.
+  void tell_coverage() {
+    for (const auto& line : left_out_)
+      std::cerr << line << "\n";
+    for (const auto& line : coverage_.warnings())
+      std::cerr << "warning: " << harmless(line) << "\n";
+    for (const auto& line : coverage_.gaps())
+      if (o_.reachable)
+        std::cerr << "warning: " << harmless(line) << "\n";
+      else
+        failures_.add(harmless(line));
   }
 
   /// A strong bucket gives many keys per request. Each remaining key takes a request, and a collection takes several.
-  bool dump_keys(std::vector<resp_reply>& listed) {
+  bool dump_keys(bucket_scan& scan, std::vector<std::string> listed) {
     std::vector<std::string> keys, collections;
     for (auto& key : listed)
-      if (!rdb_ || rdb_->is_new(key.text, nodes_.partitions()))
-        keys.push_back(std::move(key.text));
+      if (!rdb_ || rdb_->is_new(key, nodes_.partitions()))
+        keys.push_back(std::move(key));
     collection_dumper dumper{nodes_, *nodes_.find_bucket(bucket_.name),
                              [this](record&& x) { return write(std::move(x)); }};
     if (bucket_.strong) {
@@ -186,30 +202,28 @@ private:
         return false;
       keys = std::move(*rest);
     }
-    if (!dump_by_scan(keys))
+    if (!dump_by_scan(scan, keys))
       return false;
-    for (const auto& key : keys) {
-      pipeline::request request;
-      request.commands = {{"KV.VERSION", key, "VALUES"}};
-      request.answered = [this, &key, &collections](std::vector<resp_reply>& replies) {
-        if (auto& told = replies.front(); told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
-          collections.push_back(key);
-        else
-          write_values(key, told);
-      };
-      if (!nodes_.send(std::move(request)) || !out_.error().empty() || interrupted())
-        return false;
-    }
-    return nodes_.finish() && dump_collections(dumper, collections) && out_.error().empty();
+    std::vector<bucket_scan::request> requests;
+    for (const auto& key : keys)
+      requests.push_back({key, {{"KV.VERSION", key, "VALUES"}}});
+    auto done = scan.read(requests, [&](size_t i, std::vector<resp_reply>& replies) {
+      if (auto& told = replies.front(); told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
+        collections.push_back(keys[i]);
+      else
+        write_values(keys[i], told);
+      return out_.error().empty();
+    });
+    return done && out_.error().empty() && dump_collections(dumper, collections) && out_.error().empty();
   }
 
   /// Writes the large collections of a crdt bucket, and removes them from `keys`.
-  bool dump_by_scan(std::vector<std::string>& keys) {
-    auto large = keys_to_scan(nodes_, bucket_.name, keys);
+  bool dump_by_scan(bucket_scan& scan, std::vector<std::string>& keys) {
+    auto large = keys_to_scan(scan, keys);
     if (!large)
       return false;
     for (const auto& key : *large) {
-      auto found = scan_collection(nodes_, key);
+      auto found = scan_collection(scan, key);
       if (!found && is_cluster_lost(found.error()))
         return false;
       if (!found)
@@ -305,7 +319,7 @@ private:
   int stop() {
     progress_->clear();
     out_.drop_page();
-    tell_left_out();
+    tell_coverage();
     failures_.tell();
     failed(!out_.error().empty() ? out_.error()
            : !refusal_.empty()   ? refusal_
@@ -340,9 +354,10 @@ private:
   std::string first_;                 ///< Buckets before this one are done.
   std::string cursor_ = "0";          ///< Of the page that is being dumped.
   std::string refusal_;
-  std::map<std::pair<std::string, std::string>, std::vector<uint32_t>> left_out_; ///< By bucket and reason.
-  std::optional<uint64_t> guard_began_;                                           ///< Where in the output.
-  uint64_t keys_ = 0, keys_kept_ = 0;                                             ///< The latter: in whole pages.
+  std::vector<std::string> left_out_; ///< In words.
+  coverage_report coverage_;
+  std::optional<uint64_t> guard_began_; ///< Where in the output.
+  uint64_t keys_ = 0, keys_kept_ = 0;   ///< The latter: in whole pages.
 };
 
 int dump_keys_of(const dump_options& options) {

@@ -18,8 +18,10 @@ result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& 
   auto told = nodes.ask(words);
   if (told && told->text.rfind("ERR unknown command 'CONFIG'", 0) == 0)
     return fail("rename-command has disabled CONFIG at this node, so the settings have to come from its redis.conf");
-  if (!told || told->is_error())
-    return fail(told ? without_code(told->text) : nodes.why());
+  if (!told)
+    return fail(errc::shutting_down, nodes.why());
+  if (told->is_error())
+    return fail(without_code(told->text));
   return std::move(*told);
 }
 
@@ -148,30 +150,32 @@ result<std::vector<std::string>> read_libraries(pipeline& nodes) {
   return all;
 }
 
-std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings& saved) {
-  std::vector<std::string> notes;
+std::vector<failure> save_cluster_settings(pipeline& nodes, cluster_settings& saved) {
+  std::vector<failure> missing;
+  auto note = [&missing](const std::string& subject, const failure& x) {
+    missing.push_back({x.why, subject + " not in this backup: " + x.text});
+  };
   if (auto libraries = read_libraries(nodes))
     saved.libraries = std::move(*libraries);
   else
-    notes.push_back("function libraries are not in this backup: " + libraries.error().text);
+    note("function libraries are", libraries.error());
   if (auto done = save_shared_budget(nodes, saved); !done)
-    notes.push_back("maxmemory is not in this backup: " + done.error().text);
+    note("maxmemory is", done.error());
   auto events = read_setting(nodes, events_setting);
-  if (events)
-    saved.keyspace_events = std::move(*events);
-  else
-    notes.push_back(std::string{events_setting} + " is not in this backup: " + events.error().text);
-  if (!events) // The user may not call CONFIG GET.
-    return notes;
+  if (!events) { // The user may not call CONFIG GET.
+    note(std::string{events_setting} + " is", events.error());
+    return missing;
+  }
+  saved.keyspace_events = std::move(*events);
   for (const std::string name :
        {protocol::setting::busy_after, protocol::setting::cpu_limit, protocol::setting::cluster_enabled,
         protocol::setting::cluster_clients, protocol::setting::vacate_after}) {
     if (auto value = read_setting(nodes, name); !value)
-      notes.push_back(name + " is not in this backup: " + value.error().text);
+      note(name + " is", value.error());
     else if (!value->empty())
       saved.others[name] = std::move(*value);
   }
-  return notes;
+  return missing;
 }
 
 std::vector<std::string> restore_cluster_settings(pipeline& nodes, const cluster_settings& saved, bool overwrite,

@@ -22,8 +22,8 @@ struct cluster_settings {
 /// The source code of each function library.
 result<std::vector<std::string>> read_libraries(pipeline& nodes);
 
-/// @returns a note for each setting that could not be read.
-std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings& saved);
+/// @returns a failure for each setting that could not be read. Its code is errc::shutting_down if no node has answered.
+std::vector<failure> save_cluster_settings(pipeline& nodes, cluster_settings& saved);
 
 /// Adds the settings that the cluster lacks. @param overwrite also replaces those that differ. @returns notes for the
 /// operator.

@@ -1,6 +1,5 @@
 #include "apps/transfer/collection_scan.hpp"
 
-#include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/staged_collection.hpp"
 
 #include <algorithm>
@@ -9,12 +8,11 @@ namespace crema::cli {
 
 namespace {
 
-result<std::vector<resp_reply>> ask_in_scan(pipeline& nodes, std::vector<command_words> commands) {
-  auto replies = interrupted() ? std::nullopt : nodes.ask_all(std::move(commands), true);
-  if (!replies)
-    return fail(errc::shutting_down, interrupted() ? "interrupted" : nodes.why());
-  CREMA_CHECK(check_transaction(*replies));
-  return std::move(*replies);
+result<std::vector<resp_reply>> ask_in_scan(bucket_scan& scan, std::vector<command_words> commands) {
+  auto key = commands.front()[1];
+  CREMA_TRY(auto replies, scan.read(key, std::move(commands)));
+  CREMA_CHECK(check_transaction(replies));
+  return replies;
 }
 
 command_words command_for_page(const std::string& type, std::vector<resp_reply>& items) {
@@ -26,9 +24,9 @@ command_words command_for_page(const std::string& type, std::vector<resp_reply>&
   return words;
 }
 
-result<scanned_collection> scan_once(pipeline& nodes, const std::string& key) {
+result<scanned_collection> scan_once(bucket_scan& scan, const std::string& key) {
   constexpr size_t page_members_max = 2000, page_weight = size_t{256} << 10;
-  CREMA_TRY(auto head, ask_in_scan(nodes, {command_words{"KV.VERSION", key}, command_words{"TYPE", key}}));
+  CREMA_TRY(auto head, ask_in_scan(scan, {command_words{"KV.VERSION", key}, command_words{"TYPE", key}}));
   const auto& type = head[1].text;
   scanned_collection found{head[0].text};
   if (type != "hash" && type != "set" && type != "zset")
@@ -37,7 +35,7 @@ result<scanned_collection> scan_once(pipeline& nodes, const std::string& key) {
   size_t count = 1; // Each page shows how large the members are.
   for (auto more = true; more;) {
     auto page = ask_in_scan(
-        nodes, {{type.substr(0, 1) + "scan", key, cursor, "COUNT", std::to_string(count)}, {"KV.VERSION", key}});
+        scan, {{type.substr(0, 1) + "scan", key, cursor, "COUNT", std::to_string(count)}, {"KV.VERSION", key}});
     if (!page && page.error().text.rfind("TOOBIG", 0) == 0 && count > 1) {
       count /= 2;
       continue;
@@ -56,7 +54,7 @@ result<scanned_collection> scan_once(pipeline& nodes, const std::string& key) {
       found.parts.emplace_back(collection_part{type, found.parts.size() + 1, false})
           .commands.push_back(std::move(words));
   }
-  CREMA_TRY(auto expiry, ask_in_scan(nodes, {command_words{"PEXPIRETIME", key}}));
+  CREMA_TRY(auto expiry, ask_in_scan(scan, {command_words{"PEXPIRETIME", key}}));
   if (expiry[0].integer == -2)
     found.parts.clear();
   for (auto& part : found.parts) {
@@ -69,29 +67,31 @@ result<scanned_collection> scan_once(pipeline& nodes, const std::string& key) {
 } // namespace
 
 /// A key whose size is refused is read in one request, which reports any other error.
-std::optional<std::set<std::string>> keys_to_scan(pipeline& nodes, const std::string& bucket,
-                                                  const std::vector<std::string>& keys) {
+result<std::set<std::string>> keys_to_scan(bucket_scan& scan, const std::vector<std::string>& keys) {
   constexpr int64_t whole_bytes_max = int64_t{64} << 10;
   std::set<std::string> large;
-  if (const auto* facts = nodes.find_bucket(bucket); facts == nullptr || !facts->convergent || keys.empty())
+  const auto& bucket = scan.bucket();
+  if (!bucket.convergent)
     return large;
-  std::vector<command_words> questions; // They count as one request for --rate.
-  questions.reserve(keys.size());
-  for (const auto& key : keys)
-    questions.push_back({"MEMORY", "USAGE", key});
-  auto sizes = nodes.ask_all(std::move(questions), true);
-  if (!sizes)
-    return std::nullopt;
-  for (size_t i = 0; i < keys.size(); ++i)
-    if ((*sizes)[i].integer > whole_bytes_max)
-      large.insert(keys[i]);
+  std::vector<bucket_scan::request> questions; // Those of a partition count as one request for --rate.
+  for (const auto& key : keys) {
+    if (questions.empty() || bucket.partition_of(key) != bucket.partition_of(questions.back().key))
+      questions.push_back({key, {}});
+    questions.back().commands.push_back({"MEMORY", "USAGE", key});
+  }
+  CREMA_CHECK(scan.read(questions, [&](size_t index, const std::vector<resp_reply>& sizes) {
+    for (size_t i = 0; i < sizes.size(); ++i)
+      if (sizes[i].integer > whole_bytes_max)
+        large.insert(questions[index].commands[i].back());
+    return true;
+  }));
   return large;
 }
 
-result<scanned_collection> scan_collection(pipeline& nodes, const std::string& key) {
+result<scanned_collection> scan_collection(bucket_scan& scan, const std::string& key) {
   constexpr int type_changes_max = 4;
   for (auto changes = 0;; ++changes)
-    if (auto found = scan_once(nodes, key);
+    if (auto found = scan_once(scan, key);
         found || found.error().text.rfind("WRONGTYPE", 0) != 0 || changes == type_changes_max)
       return found;
 }

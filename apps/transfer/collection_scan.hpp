@@ -2,8 +2,8 @@
 // snapshots: a member that is added or removed during the scan may be in the result or not.
 #pragma once
 
+#include "apps/transfer/bucket_scan.hpp"
 #include "apps/transfer/collection_part.hpp"
-#include "apps/transfer/pipeline.hpp"
 
 #include <set>
 
@@ -14,11 +14,9 @@ struct scanned_collection {
   std::vector<collection_part> parts{}; ///< Empty: the key is a string or is gone.
 };
 
-/// The keys that are too large to be read in one request. Only crdt buckets have any. @pre The bucket is selected.
-/// @returns nothing if the pipeline has given up.
-std::optional<std::set<std::string>> keys_to_scan(pipeline& nodes, const std::string& bucket,
-                                                  const std::vector<std::string>& keys);
-/// Fails like ask_for_snapshot().
-result<scanned_collection> scan_collection(pipeline& nodes, const std::string& key);
+/// The keys that are too large to be read in one request. Only crdt buckets have any. Both functions fail like
+/// ask_for_snapshot(). @pre The keys are of the scan's last page.
+result<std::set<std::string>> keys_to_scan(bucket_scan& scan, const std::vector<std::string>& keys);
+result<scanned_collection> scan_collection(bucket_scan& scan, const std::string& key);
 
 } // namespace crema::cli

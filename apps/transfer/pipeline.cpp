@@ -254,11 +254,22 @@ std::optional<std::vector<resp_reply>> pipeline::ask_all(std::vector<std::vector
                                                          bool repeatable) {
   std::vector<resp_reply> answer;
   auto sent = finish() && send({std::move(commands), [&](auto& replies) { answer = std::move(replies); }, repeatable});
-  if (sent && finish())
-    return answer;
-  waiting_.clear(); // Nobody is there for the answer.
+  return finish_or_drop() && sent ? std::optional{std::move(answer)} : std::nullopt;
+}
+
+bool pipeline::finish_or_drop() {
+  if (finish())
+    return true;
+  waiting_.clear(); // Nobody is there for the answers.
   waiting_bytes_ = 0;
-  return std::nullopt;
+  return false;
+}
+
+bool pipeline::move_on() {
+  bucket_ = "0";
+  last_success_ = clock::now();
+  pause_ = milliseconds{0};
+  return try_again(why_);
 }
 
 /// Of the first that waits.

@@ -10,6 +10,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -59,6 +60,11 @@ public:
   const std::vector<bucket_facts>& buckets() const { return buckets_; }
   uint32_t partitions() const { return partitions_; }
   std::chrono::milliseconds patience() const { return patience_; }
+  void shorten_patience(std::chrono::milliseconds to) { patience_ = std::min(patience_, to); }
+  /// Takes the buckets and members from a node's status.
+  void learn(const nlohmann::json& status);
+  /// Connects to the next node that answers, which may be the same one, and selects db 0. @pre No request waits.
+  bool move_on();
   /// By name or db; null if there is none.
   const bucket_facts* find_bucket(const std::string& name) const;
   /// "default, carts"
@@ -71,6 +77,8 @@ public:
   /// Waits while too many have no answer yet.
   bool send(request&& x);
   bool finish();
+  /// As finish(), but a failure drops the requests that wait, so that the pipeline can be used again.
+  bool finish_or_drop();
   /// Lets the node begin with all requests before an answer is waited for. finish() notices a failure.
   void flush();
   /// One command, by itself.
@@ -99,7 +107,6 @@ private:
   bool take_answer();
   bool try_again(const std::string& cause);
   void send_to_node(const request& x);
-  void learn(const nlohmann::json& status);
   void drop_unrepeatable();
 
   std::vector<address> nodes_; ///< The one that is asked now is the last.

@@ -1,0 +1,133 @@
+#include "apps/backup/backup_report.hpp"
+
+#include "apps/ctl/status_table.hpp"
+#include "base/text.hpp"
+#include "config/json_text.hpp"
+#include "protocol/topology/topology_costs.hpp"
+
+#include <fmt/format.h>
+
+#include <iostream>
+
+namespace crema::cli {
+
+namespace {
+
+using nlohmann::ordered_json;
+
+ordered_json described(const backup_point& x) {
+  auto buckets = ordered_json::array();
+  std::set<std::string> lacking;
+  for (const auto& b : x.buckets) {
+    buckets.push_back({{"name", b.name()}, {"keys", b.keys}, {"full", b.whole}, {"may_lack_keys", b.may_lack_keys()}});
+    lacking.insert(b.covered.lacking.begin(), b.covered.lacking.end());
+  }
+  return {{"backup", x.number},       {"state", x.complete && !x.is_partial() ? "complete" : state_of(x)},
+          {"missing_nodes", lacking}, {"marks", marks_of(x)},
+          {"cluster", x.cluster},     {"begun_ms", x.begun_ms},
+          {"ended_ms", x.ended_ms},   {"keys", x.keys()},
+          {"bytes", x.bytes()},       {"buckets", std::move(buckets)}};
+}
+
+void print_json(ordered_json tree, const failures& errors) {
+  tree["errors"] = errors.shown();
+  std::cout << json_text(tree) << "\n";
+}
+
+/// A run that continues an interrupted one needs no --full, because that one has begun anew.
+void tell_how_to_go_on(const backup_options& o, const backup_summary& summary) {
+  auto options = same_options(o);
+  if (!o.buckets.empty())
+    options += " --bucket " + shell_word(joined(o.buckets, ","));
+  if (o.keep > 0)
+    options += fmt::format(" --keep {}", o.keep);
+  if (o.full && summary.point.bytes() == 0)
+    options += " --full";
+  std::cerr << fmt::format(
+      "earlier backups are as they were, and {} keys need not be read again; to go on: crema backup {}{}\n",
+      summary.changed, shell_word(o.directory), options);
+}
+
+void tell_result(const backup_summary& summary) {
+  const auto& x = summary.point;
+  auto since =
+      summary.continues != 0 ? fmt::format(", beyond what the interrupted backup {} has read", summary.continues) : "";
+  std::cout << fmt::format("backup {} is {}: {} keys, of which {} are new or changed, and {} gone{}; {} written\n",
+                           x.number, harmless(state_of(x)), x.keys(), summary.changed, summary.gone, since,
+                           protocol::bytes_in_words(x.bytes()));
+  for (auto number : summary.spared)
+    std::cout << fmt::format("backup {} is kept, because the newer ones may lack something that it has\n", number);
+}
+
+void print_list(const archive& backups) {
+  std::vector<std::vector<std::string>> rows{
+      {"backup", "begun", "took", "cluster", "buckets", "keys", "added", "state"}};
+  std::string marks;
+  for (const auto& x : backups.points()) {
+    rows.push_back({std::to_string(x.number), moment_in_words(x.begun_ms),
+                    x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
+                    std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
+                    protocol::bytes_in_words(x.bytes()),
+                    state_of(x) + (x.complete ? "" : ": the next one uses what it has")});
+    for (const auto& mark : marks_of(x))
+      marks += fmt::format("backup {}: {}\n", x.number, harmless(mark));
+  }
+  std::cout << format_table(rows) << (marks.empty() ? "" : "\n") << marks;
+}
+
+} // namespace
+
+int report_run(const backup_options& options, const backup_summary& summary) {
+  const auto& point = summary.point;
+  auto code = summary.errors.tell();
+  if (point.number != 0 && !point.complete)
+    tell_how_to_go_on(options, summary);
+  if (point.complete && point.is_partial())
+    code = failed(fmt::format("backup {} is partial, and has what could be read", point.number));
+  for (const auto& mark : point.complete ? marks_of(point) : std::vector<std::string>{})
+    std::cerr << "warning: " << harmless(mark) << "\n";
+  if (options.json && point.number == 0) {
+    print_json({{"state", "failed"}}, summary.errors);
+  } else if (options.json) {
+    auto tree = described(point);
+    tree.update({{"changed", summary.changed}, {"gone", summary.gone}});
+    print_json(std::move(tree), summary.errors);
+  } else if (point.complete && !options.quiet) {
+    tell_result(summary);
+  }
+  return code;
+}
+
+int report_backups(const backup_options& options) {
+  archive backups;
+  failures errors;
+  auto all = ordered_json::array();
+  auto is_open = backups.open(options.directory, archive::use::read);
+  if (!is_open)
+    errors.add(backups.error());
+  else if (options.check && backups.complete_ones().empty())
+    errors.add("there is no complete backup");
+  for (const auto& [number, what] : backups.damaged())
+    errors.add(what);
+  damage_check check{backups, options.quiet};
+  for (size_t i = 0; is_open && i < backups.points().size(); ++i) {
+    const auto& x = backups.points()[i];
+    all.push_back(described(x));
+    if (!options.check || !x.complete)
+      continue;
+    auto damages = check.of(x);
+    all.back()["damage"] = damages;
+    for (const auto& what : damages)
+      errors.add(fmt::format("backup {}: {}", x.number, what));
+    if (auto state = harmless(state_of(x)); damages.empty() && !options.quiet && !options.json)
+      std::cout << fmt::format("backup {} {}\n", x.number,
+                               state == "complete" ? "is whole" : "has intact files, and is " + state);
+  }
+  if (options.json)
+    print_json({{"backups", std::move(all)}}, errors);
+  else if (options.list && is_open)
+    print_list(backups);
+  return errors.tell();
+}
+
+} // namespace crema::cli

@@ -1,0 +1,111 @@
+#include "apps/transfer/cluster_reach.hpp"
+
+#include "apps/ctl/ctl_client.hpp"
+#include "apps/transfer/interrupt.hpp"
+#include "base/text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+
+namespace crema::cli {
+
+namespace {
+
+constexpr std::chrono::milliseconds between_polls{200};
+
+bool is_up(const nlohmann::json& member) { return text_in(member, "state") == "up"; }
+
+std::vector<std::string> members_down(const nlohmann::json& status) {
+  std::vector<std::string> names;
+  for (const auto& m : list_in(status, "members"))
+    if (!is_up(m))
+      names.push_back(text_in(m, "name"));
+  return names;
+}
+
+/// A node that has just started counts all others as down.
+bool may_link_soon(const nlohmann::json& status) {
+  constexpr uint64_t linking_ms = 2000;
+  return !members_down(status).empty() && number_in(status, "uptime_ms") < linking_ms;
+}
+
+bool quorums_meet(const nlohmann::json& bucket, const nlohmann::json& status) {
+  auto n = number_in(bucket, "n"), r = number_in(bucket, "r"), w = number_in(bucket, "w"); // 0 for "local" or "group".
+  auto has_fallbacks = text_in(bucket, "quorum") == "sloppy" && config::size_in(status, "members") > n;
+  return n > 0 && r + w > n && !has_fallbacks;
+}
+
+/// Waits until all owners have what any member has now. @returns why they may not.
+std::string reach_sync_point(const nlohmann::json& status, std::chrono::milliseconds patience) {
+  if (auto down = members_down(status); !down.empty())
+    return joined(down) + " cannot be reached";
+  auto end = std::chrono::steady_clock::now() + patience;
+  for (const auto& m : members_in(status)) {
+    std::string why;
+    auto told = ask_at({m.where}, {"KV.SYNCPOINT"}, why);
+    for (; told && text_in(told->tree, "reached") == "false";
+         told = ask_at({m.where}, {"KV.SYNCPOINT", text_in(told->tree, "id")}, why)) {
+      if (interrupted() || std::chrono::steady_clock::now() > end)
+        return "some owners lack writes of " + m.name;
+      std::this_thread::sleep_for(between_polls);
+    }
+    if (!told || told->tree.contains("error"))
+      return m.name + " makes no sync point: " + (told ? text_in(told->tree, "error") : why);
+  }
+  return "";
+}
+
+} // namespace
+
+/// Each change needs a majority, so half of the members include one that knows of it.
+std::string why_outdated(const nlohmann::json& status) {
+  size_t voters = 0, up = 0;
+  auto newest = number_in(status, "epoch");
+  for (const auto& m : list_in(status, "members")) {
+    voters += is_vacated_and_down(m) ? 0 : 1;
+    up += is_up(m) ? 1 : 0;
+    newest = std::max(newest, is_up(m) ? number_in(m, "epoch") : 0);
+  }
+  auto node = text_in(status, "node");
+  if (2 * up < voters)
+    return fmt::format("{} cannot reach {}, so it may not know the newest buckets, users and settings", node,
+                       joined(members_down(status)));
+  return newest > number_in(status, "epoch") ? node + " has not learned the newest buckets, users and settings" : "";
+}
+
+std::optional<nlohmann::json> current_status(pipeline& nodes) {
+  for (auto end = std::chrono::steady_clock::now() + nodes.patience();; std::this_thread::sleep_for(between_polls)) {
+    auto status = nodes.ask_status();
+    if (!status)
+      return std::nullopt;
+    auto is_outdated = !why_outdated(*status).empty();
+    auto has_waited = interrupted() || std::chrono::steady_clock::now() > end;
+    if (has_waited && is_outdated)
+      nodes.shorten_patience(patience_after_gap);
+    if (has_waited || (!is_outdated && !may_link_soon(*status))) {
+      nodes.learn(*status);
+      return status;
+    }
+    if (is_outdated && !nodes.move_on())
+      return std::nullopt;
+  }
+}
+
+std::optional<coverage> prepare_quorum_reads(pipeline& nodes, const std::string& bucket) {
+  auto status = nodes.ask_status();
+  if (!status)
+    return std::nullopt;
+  auto down = members_down(*status);
+  coverage found{{down.begin(), down.end()}, {}, {}};
+  for (const auto& b : list_in(*status, "buckets"))
+    if (text_in(b, "name") == bucket && quorums_meet(b, *status))
+      return found;
+  if (auto why = reach_sync_point(*status, nodes.patience()); !why.empty())
+    found.gap = "its read quorum may miss writes, because " + why +
+                " (reading all owners needs nodes of this release, and the rights to KV.SCAN and KV.READFROM)";
+  return found;
+}
+
+} // namespace crema::cli
