@@ -3,6 +3,7 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/events_command.hpp"
+#include "apps/ctl/status_backup.hpp"
 #include "apps/ctl/status_brief.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/stop_command.hpp"
@@ -51,6 +52,7 @@ int status(const ctl_options& options) {
   drop_unused_settings(found->tree);
   show_sizes(found->tree);
   show_sites(found->tree);
+  show_backup(found->tree);
   if (!options.details)
     shorten_status(found->tree);
   drop_repetitions(found->tree);

@@ -253,6 +253,26 @@ groups:
             and check the link to it.
           docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
 
+      - alert: CremaBackupLate
+        # A node that was cut off may not know of the last backup, so all nodes have to agree.
+        expr: min without (instance) (crema_backup_late) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The last complete backup is older than expected: `crema ctl status` shows its age. Check the job that runs the backups.
+          docs: docs/guide/troubleshooting.md#late-or-failed-backups
+
+      - alert: CremaBackupFailed
+        expr: min without (instance) (crema_backup_failed) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The last backup has failed or is incomplete: its output has the reason, and `crema ctl status` shows the age of the last
+            complete one.
+          docs: docs/guide/troubleshooting.md#late-or-failed-backups
+
       - alert: CremaMemberRepaired
         expr: max without (instance) (crema_member_repairs) > 0
         labels: {severity: ticket}

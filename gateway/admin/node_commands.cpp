@@ -24,15 +24,34 @@ result<void> run_kv_ready(call& c) {
 
 void run_kv_status(call& c) { ask_for_json(c, status_request{}); }
 
-/// A restore consists of ordinary writes, so its tool has to announce it.
+/// outcome [seconds after which a backup is late]
+result<void> record_backup(call& c) {
+  auto outcome = to_lower(c.args[2].substr(0, 16));
+  if (!backup_record::is_outcome(outcome))
+    return fail("ERR unknown outcome of a backup (allowed: COMPLETE, INCOMPLETE or FAILED)");
+  std::optional<uint64_t> late_after_ms;
+  if (c.args.size() == 4) {
+    CREMA_TRY(auto seconds, parse_integer(c.args[3]));
+    if (seconds < 0 || seconds > INT32_MAX)
+      return fail("ERR the time after which a backup is late is out of range");
+    late_after_ms = seconds * 1000;
+  }
+  c.env.opts().events->record_backup(outcome, late_after_ms, c.client.info.user, c.client.info.address);
+  c.reply.ok();
+  return {};
+}
+
+/// A restore consists of ordinary writes and a backup of ordinary reads, so their tools have to announce them.
 result<void> run_kv_events(call& c) {
   auto& events = *c.env.opts().events;
   if (c.args.size() == 1) {
     c.reply.bulk(events.json());
     return {};
   }
+  if ((c.args.size() == 3 || c.args.size() == 4) && iequals(c.args[1], "backup"))
+    return record_backup(c);
   if (c.args.size() != 3 || !iequals(c.args[1], "note"))
-    return fail("ERR KV.EVENTS takes no argument, or NOTE and a text");
+    return fail("ERR KV.EVENTS takes no argument, or NOTE and a text, or BACKUP and an outcome");
   events.record({protocol::event_kind::restore,
                  "note: " + std::string{c.args[2].substr(0, protocol::event_list::text_bytes_max)}, c.client.info.user,
                  c.client.info.address});
@@ -150,7 +169,7 @@ void add_node_commands(command_table& table) {
   });
   table.add("kv", "", {
     {"kv.events", -1, admin | for_operators | barrier, {}, run_kv_events, "0.1.0",
-     "Get the recent events as JSON, or record a restore [NOTE text]"},
+     "Get the recent events as JSON, or record a restore [NOTE text] or a backup [BACKUP outcome]"},
     {"kv.repair", -2, admin | for_operators, {}, run_kv_repair, "0.1.0",
      "Start, watch, pause, resume or cancel a scrub"},
     {"kv.status", 1, admin | for_operators, {}, run_kv_status, "0.1.0", "Get the status of the node as JSON"},

@@ -1,7 +1,9 @@
-// The recent events that a node knows: its own, and those that its peers have sent. Thread-safe.
+// The recent events that a node knows: its own, and those that its peers have sent. The record of backups is
+// exchanged and stored with them, in a field that older releases ignore. Thread-safe.
 #pragma once
 
 #include "base/result.hpp"
+#include "gateway/context/backup_record.hpp"
 #include "protocol/health/event_list.hpp"
 
 #include <functional>
@@ -21,23 +23,31 @@ public:
 
   /// Logs and keeps an event of this node, with the current time.
   void record(protocol::event x);
+  /// Logs and keeps the outcome of a backup. The parameters are those of backup_record::add().
+  void record_backup(const std::string& outcome, std::optional<uint64_t> late_after_ms, const std::string& user,
+                     const std::string& address);
+  /// Adds the field `backup` to the JSON of a node's status, if a backup has been reported.
+  std::string with_backup(std::string status) const;
   /// Merges the json() of a peer or of an earlier run.
   result<void> learn(std::string_view text);
   std::string json() const;
   /// This node's own events as JSON: all of them, or those since the last call. Empty: there are none.
+  /// Every node passes on the record of backups, so that it outlives the node that has made it.
   std::string own() const;
   std::string take_unshared();
   /// The listener is called after each change, under the lock. It may be empty.
   void set_listener(std::function<void()> listener);
 
 private:
-  std::vector<protocol::event> all() const;
+  std::pair<std::vector<protocol::event>, backup_record> all() const;
 
   const std::string node_;
   const std::shared_ptr<spdlog::logger> log_;
   const std::function<uint64_t()> wall_us_;
   mutable std::mutex mutex_;
   protocol::event_list known_, unshared_;
+  backup_record backup_;
+  bool is_backup_unshared_ = false;
   std::function<void()> listener_;
 };
 

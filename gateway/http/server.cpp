@@ -158,7 +158,8 @@ struct server::implementation {
   }
 
   void tell_status(const exchange_ptr& to) {
-    ask(&node_calls::status, [to](std::string json) {
+    ask(&node_calls::status, [this, to](std::string json) {
+      json = env.opts().events->with_backup(std::move(json));
       auto known = !json.empty();
       to->answer(make_response(to->asked(), known ? status::ok : status::service_unavailable, "application/json",
                                known ? std::move(json) : R"({"error":"the status timed out"})"));
@@ -181,8 +182,8 @@ struct server::implementation {
 
   void tell_metrics(const exchange_ptr& to) {
     ask(&node_calls::status, [this, to](const std::string& json) {
-      to->answer(
-          make_response(to->asked(), status::ok, "text/plain; version=0.0.4; charset=utf-8", shown.metrics(json)));
+      to->answer(make_response(to->asked(), status::ok, "text/plain; version=0.0.4; charset=utf-8",
+                               shown.metrics(env.opts().events->with_backup(json))));
     });
   }
 

@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "gateway/admin/shared.hpp"
+#include "gateway/context/event_log.hpp"
 #include "gateway/context/key_scan.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -106,7 +107,11 @@ struct node_visitor {
       answer(failed_reply(errc::busy, "too many passwords are being checked: try again"));
   }
 
-  void operator()(status_request) const { backend.status(with_text()); }
+  void operator()(status_request) const {
+    backend.status([events = env.opts().events, then = with_text()](std::string status) {
+      then(events->with_backup(std::move(status)));
+    });
+  }
   void operator()(sync_point_request x) const { backend.sync_point(x.id, with_text()); }
   void operator()(const repair_order& x) const { backend.repair(x, with_text()); }
   void operator()(delay_request) const { assert(!"the worker has the timer"); }

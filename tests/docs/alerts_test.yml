@@ -33,6 +33,23 @@ tests:
           - {labels: '{alertname="CremaMemberRepaired"}', value: 1}
           - {labels: '{alertname="CremaMemberRestarts"}', value: 1}
 
+  - name: A backup is late, and later one fails. A node that alone has missed the last backup raises no alert.
+    interval: 1m
+    input_series:
+      - {series: 'crema_backup_late{job="crema", instance="a"}', values: 0x20 1x40}
+      - {series: 'crema_backup_late{job="crema", instance="b"}', values: 1x60}
+      - {series: 'crema_backup_failed{job="crema", instance="a"}', values: 0x30 1x30}
+      - {series: 'crema_backup_failed{job="crema", instance="b"}', values: 0x30 1x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="CremaBackupLate"}', value: 1}
+          - {labels: '{alertname="CremaBackupFailed"}', value: 1}
+
   - name: Two vacated members wake nobody, and hide no other trouble.
     interval: 1m
     input_series:

@@ -1,0 +1,56 @@
+#include "apps/backup/outcome_report.hpp"
+
+#include "apps/client/any_node.hpp"
+#include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/status_table.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include <iostream>
+
+namespace crema::cli {
+
+void add_late_after_option(CLI::App& command, std::optional<uint64_t>& late_after_s) {
+  const std::map<std::string, uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+  command
+      .add_option(
+          "--late-after", late_after_s,
+          "Warn when the last complete backup is older, such as 90m or 8d; 0: never (default: as before, or 26h)")
+      ->transform(CLI::AsNumberWithUnit(units).description(""))
+      ->check(CLI::Range(uint64_t{0}, uint64_t{3650} * 86'400).description(""))
+      ->type_name("TIME");
+}
+
+void report_outcome(const std::vector<address>& nodes, backup_outcome outcome, std::optional<uint64_t> late_after_s) {
+  std::vector<std::string> words{"KV.EVENTS", "BACKUP",
+                                 outcome == backup_outcome::complete     ? "complete"
+                                 : outcome == backup_outcome::incomplete ? "incomplete"
+                                                                         : "failed"};
+  if (late_after_s)
+    words.push_back(std::to_string(*late_after_s));
+  std::string why;
+  node_search search{nodes, call_timeout};
+  while (auto node = search.next({"KV.STATUS"})) {
+    auto reply = node->call(words);
+    if (reply && !reply->is_error())
+      return;
+    if (reply && reply->text.rfind("NOPERM", 0) == 0) {
+      why = "the user lacks the right +kv.events";
+      break;
+    }
+    auto is_older =
+        reply && (reply->text.rfind("ERR unknown command", 0) == 0 || reply->text.rfind("ERR KV.EVENTS takes", 0) == 0);
+    why = is_older ? "the nodes run an older release" : reply ? without_code(reply->text) : node->error();
+    std::string unanswered;
+    if (auto status = is_older ? ask(*node, {"KV.STATUS"}, unanswered) : std::nullopt)
+      for (const auto& m : members_to_ask(status->tree))
+        search.also({m.where});
+  }
+  // A run that has failed for lack of a node has said so already.
+  if (why.empty() && outcome != backup_outcome::failed)
+    why = search.why();
+  if (!why.empty())
+    std::cerr << "the cluster's status does not show this run: " << harmless(why) << "\n";
+}
+
+} // namespace crema::cli
