@@ -1,5 +1,6 @@
 add_subdirectory(simulation)
 find_package(CLI11 REQUIRED)
+find_package(CURL 7.88 REQUIRED) # Older ones sign requests to S3 wrongly.
 find_library(JEMALLOC_LIBRARY jemalloc)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 if(NOT CREMA_SANITIZE AND NOT JEMALLOC_LIBRARY) # Sanitizers bring their own.
@@ -27,7 +28,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp backup/target/*.cpp clien
   node/*.cpp serve/*.cpp serve/redis/*.cpp transfer/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp ${unit_tested})
 crema_program(crema ${sources})
-target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway ${ZSTD_LIBRARY})
+target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway CURL::libcurl ${ZSTD_LIBRARY})
 crema_precompile(crema nlohmann/json.hpp PROJECT apps/client/resp_client.hpp apps/commands.hpp config/cluster_config.hpp)
 # Files are grouped by the libraries that they include, so that CLI11 is compiled once.
 set_target_properties(crema PROPERTIES UNITY_BUILD_MODE GROUP)
