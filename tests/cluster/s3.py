@@ -10,6 +10,7 @@ import os
 import pathlib
 import re
 import socket
+import socketserver
 import subprocess
 import threading
 import urllib.parse
@@ -52,7 +53,6 @@ class Server:
         listeners = dict(zip([f"{part}.port{kind}" for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")],
                              ports.free_ports(8)))
         self.port = listeners["s3.port"]
-        self.sockets = [pathlib.Path(f"/tmp/seaweedfs-{name.split('.')[0]}-grpc-{port}.sock") for name, port in listeners.items()]
         with open(directory / "weed.log", "wb") as log:
             self.process = subprocess.Popen(
                 [WEED, f"-logdir={directory}", "server", f"-dir={directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
@@ -68,8 +68,6 @@ class Server:
     def stop(self):
         self.process.kill()
         self.process.wait()
-        for path in self.sockets:  # No option moves these.
-            path.unlink(missing_ok=True)
 
     def send(self, method, target, headers, body):
         """Signs the request. -> status, headers, body"""
@@ -113,18 +111,20 @@ class Request:
                 and self.headers["x-amz-content-sha256"] == hashlib.sha256(self.body).hexdigest())
 
 
-class Proxy(http.server.ThreadingHTTPServer):
+class Proxy(socketserver.ThreadingTCPServer):
     """Checks signatures as strictly as Amazon S3, and lets `handle(request)` reply.
 
     A reply is (status, headers, body), or None to close the connection. A body that is shorter than its content-length is cut off.
     """
+
+    daemon_threads = True
 
     def __init__(self, server, tls=None):
         super().__init__(("127.0.0.1", 0), Handler)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.s3, self.handle, self.seen = server, Request.forward, []
-        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def stop(self):

@@ -25,10 +25,12 @@ std::vector<unsigned char> digest_of(std::string_view bytes, const EVP_MD* kind)
   return digest;
 }
 
-/// The server refuses a body that does not match its checksums. Some servers verify only one of the two.
+/// The server should refuse a body that does not match its checksums. Some servers verify only one of the two.
 std::vector<std::string> headers_of(const s3_request& x, const s3_settings& settings) {
   auto headers = x.headers;
   headers.push_back(fmt::format("x-amz-content-sha256: {:02x}", fmt::join(digest_of(x.body, EVP_sha256()), "")));
+  if (x.former_etag)
+    headers.push_back(x.former_etag->empty() ? "If-None-Match: *" : "If-Match: " + *x.former_etag);
   if (!settings.session_token.empty())
     headers.push_back("x-amz-security-token: " + settings.session_token);
   if (x.method == "PUT" || x.method == "POST")
@@ -95,7 +97,7 @@ const char* advice_for(long status, const std::string& code) {
 s3_client::s3_client(s3_settings settings, std::chrono::seconds silence_max)
     : settings_(std::move(settings)), silence_max_(silence_max), curl_(curl_easy_init(), curl_easy_cleanup) {}
 
-result<s3_reply> s3_client::send(const s3_request& x) {
+result<s3_reply> s3_client::send(s3_request x) {
   for (uint32_t attempts = 1;; ++attempts) {
     if (x.guard)
       CREMA_CHECK(x.guard());
@@ -124,10 +126,15 @@ bool s3_client::pause_after(uint32_t attempts) const {
   return true;
 }
 
-tl::expected<s3_reply, s3_client::attempt_failure> s3_client::attempt(const s3_request& x) {
+tl::expected<s3_reply, s3_client::attempt_failure> s3_client::attempt(s3_request& x) {
   auto reply = transfer(x);
   if (!reply)
     return reply;
+  if (x.method == "PUT" && reply->is_success() && has_stored_other_bytes(x, *reply)) {
+    if (x.former_etag)
+      x.former_etag = reply->headers["etag"];
+    return tl::make_unexpected(attempt_failure{"the server has stored other bytes than were sent", true});
+  }
   const auto& expected = x.expected_errors;
   // The completion of an upload can report an error after the status 200.
   if (reply->is_success() ? x.root.empty() || reply->body.find("</" + x.root + ">") != std::string::npos
@@ -139,6 +146,16 @@ tl::expected<s3_reply, s3_client::attempt_failure> s3_client::attempt(const s3_r
       attempt_failure{fmt::format("HTTP {}{}{}", reply->status, harmless(without_secrets(text).substr(0, 400)),
                                   advice_for(reply->status, code)),
                       is_passing_error(reply->status, code) || (reply->is_success() && code.empty())});
+}
+
+/// Some servers verify no checksum, but reply with the MD5 of what they have got. The first PUT of a run, which is that
+/// of its lock, shows whether this server does. Encryption with managed keys makes the ETag something else.
+bool s3_client::has_stored_other_bytes(const s3_request& x, s3_reply& reply) {
+  auto md5 = fmt::format("\"{:02x}\"", fmt::join(digest_of(x.body, EVP_md5()), ""));
+  auto etag = to_lower(reply.headers["etag"]);
+  const auto& encryption = reply.headers["x-amz-server-side-encryption"];
+  has_md5_etags_ = has_md5_etags_ || etag == md5;
+  return has_md5_etags_ && (encryption.empty() || encryption == "AES256") && etag.size() == md5.size() && etag != md5;
 }
 
 /// A server may quote the request in its error.

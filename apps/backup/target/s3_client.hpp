@@ -23,6 +23,8 @@ struct s3_request {
   std::map<std::string, std::string> query{}; ///< Sorted, because libcurl before 8.3 signs it as it is.
   std::string_view body{};
   std::vector<std::string> headers{};
+  /// The ETag that the object must have before a PUT; empty: it must not exist. Nothing: no condition.
+  std::optional<std::string> former_etag{};
   std::vector<long> expected_errors{}; ///< HTTP statuses that the caller handles.
   std::string root{};                  ///< The element that a whole reply ends with. Empty: the reply is no XML.
   /// Called before each attempt, which is not made if it fails.
@@ -50,7 +52,7 @@ public:
   const s3_settings& settings() const { return settings_; }
 
   /// @returns a success, or one of the expected errors.
-  result<s3_reply> send(const s3_request& x);
+  result<s3_reply> send(s3_request x);
   /// Sends a request for each page of a listing. @param markers the elements of a truncated page that say where the
   /// next one begins, each with its query parameter.
   result<void> for_each_page(s3_request x, const std::map<std::string, std::string>& markers,
@@ -68,7 +70,8 @@ private:
     std::string text;
     bool is_passing;
   };
-  tl::expected<s3_reply, attempt_failure> attempt(const s3_request& x);
+  tl::expected<s3_reply, attempt_failure> attempt(s3_request& x);
+  bool has_stored_other_bytes(const s3_request& x, s3_reply& reply);
   tl::expected<s3_reply, attempt_failure> transfer(const s3_request& x);
   bool pause_after(uint32_t attempts) const;
   std::string without_secrets(std::string text) const;
@@ -79,6 +82,7 @@ private:
   std::atomic<bool> is_cancelled_{false};
   /// The last request has used up its attempts. The next gets only one, so that cleaning up does not wait again.
   bool is_down_ = false;
+  bool has_md5_etags_ = false; ///< The ETag of an earlier PUT was the MD5 of its body.
 };
 
 } // namespace crema::cli

@@ -112,7 +112,7 @@ result<bool> s3_target::write_if_unchanged(s3_request put) {
   if (etags_.count(name) == 0)
     CREMA_CHECK(fetch("HEAD", name));
   auto known = etags_.extract(name).mapped(); // After a failure the ETag is unknown.
-  put.headers = {known.empty() ? "If-None-Match: *" : "If-Match: " + known};
+  put.former_etag = known;
   put.expected_errors = {412, 501};
   CREMA_TRY(auto reply, client_.send(put));
   if (reply.status != 412) {

@@ -39,7 +39,7 @@ s3_upload::~s3_upload() {
 
 result<s3_reply> s3_upload::send(s3_request x) {
   x.guard = [this] { return lock_.check(); };
-  return client_.send(x);
+  return client_.send(std::move(x));
 }
 
 result<void> s3_upload::write(std::string_view bytes) {
