@@ -49,22 +49,28 @@ bool merged_keys::read_head(source& x) {
       x.reader = std::make_unique<packed_reader>();
       x.reader->open(target_, x.files[x.at]);
     }
-    auto line = x.reader->error().empty() ? x.reader->next() : std::nullopt;
-    if (line) {
-      auto read = saved_key_in(*line);
-      if (read) {
-        x.head = std::move(*read);
-        x.partition = order_.partition_of(x.head.key);
-        return true;
-      }
-      error_ = target_.path_of(x.files[x.at]) + ": a line is damaged";
-    } else {
-      error_ = x.reader->error();
-      x.reader.reset();
-      ++x.at;
+    auto key = x.reader->error().empty() ? key_at_start_of(x.reader->peek_at_long_line()) : std::nullopt;
+    x.has_only_key = key.has_value();
+    if (key)
+      x.head = {std::move(*key), {}, {}};
+    if (key || read_line(x)) {
+      x.partition = order_.partition_of(x.head.key);
+      return true;
     }
+    x.reader.reset();
+    ++x.at;
   }
   return false;
+}
+
+bool merged_keys::read_line(source& x) {
+  auto line = x.reader->error().empty() ? x.reader->next() : std::nullopt;
+  auto read = line ? saved_key_in(*line) : std::nullopt;
+  if (read)
+    x.head = std::move(*read);
+  else if (error_.empty())
+    error_ = line ? target_.path_of(x.files[x.at]) + ": a line is damaged" : x.reader->error();
+  return read.has_value();
 }
 
 void merged_keys::advance(size_t number) {
@@ -78,6 +84,8 @@ size_t merged_keys::take_first() {
   std::pop_heap(heap_.begin(), heap_.end(), [this](size_t a, size_t b) { return is_later(a, b); });
   auto first = heap_.back();
   heap_.pop_back();
+  if (sources_[first].has_only_key)
+    read_line(sources_[first]); // A failure ends next().
   return first;
 }
 

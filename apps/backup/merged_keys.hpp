@@ -41,6 +41,7 @@ private:
     size_t at = 0;
     std::unique_ptr<packed_reader> reader{};
     saved_key head{};
+    bool has_only_key = false;  ///< The head is a long line, which is read in its turn so that only one is in memory.
     partition_id partition = 0; ///< Of the head.
   };
   /// For a heap with the first key on top, and of equal ones the newest.
@@ -49,6 +50,8 @@ private:
   void advance(size_t number);
   size_t take_first();
   bool read_head(source& x);
+  /// @returns false at the end of the file, or after a failure.
+  bool read_line(source& x);
 
   backup_target& target_;
   key_order order_;

@@ -4,13 +4,15 @@
 #include <openssl/evp.h>
 #include <zstd.h>
 
+#include <utility>
+
 namespace crema::cli {
 
 namespace {
 
 // One file of each backup is read at the same time, and there may be hundreds.
-constexpr size_t piece_bytes = size_t{64} << 10;
-constexpr int window_log = 19;
+constexpr size_t piece_bytes = size_t{16} << 10;
+constexpr int window_log = 17;
 
 std::string end_of_digest(EVP_MD_CTX* digest) {
   unsigned char bytes[EVP_MAX_MD_SIZE];
@@ -156,6 +158,17 @@ bool packed_reader::fill() {
       return true;
   }
   return false;
+}
+
+std::string_view packed_reader::peek_at_long_line() {
+  if (buffer_.capacity() > 8 * piece_bytes) { // The line before was long.
+    buffer_.erase(0, std::exchange(at_, 0));
+    buffer_.shrink_to_fit();
+  }
+  while (buffer_.size() - at_ < piece_bytes && buffer_.find('\n', at_) == std::string::npos && fill()) {
+  }
+  auto rest = std::string_view{buffer_}.substr(at_);
+  return rest.find('\n') == std::string_view::npos ? rest : "";
 }
 
 std::optional<std::string_view> packed_reader::next() {

@@ -61,6 +61,8 @@ public:
   /// The next line without its end, valid until the next call. @returns nothing at the end, or if reading failed: then
   /// error() says why.
   std::optional<std::string_view> next();
+  /// The beginning of the next line if that is longer than some KiB, else nothing. The line stays unread.
+  std::string_view peek_at_long_line();
   const std::string& error() const { return error_; }
 
 private:

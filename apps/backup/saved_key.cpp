@@ -43,6 +43,12 @@ std::string to_line(const saved_key& x) {
   return exact_json_text(line) + "\n";
 }
 
+std::optional<std::string> key_at_start_of(std::string_view line) {
+  auto end = line.find(R"(,"version":)"); // Within the key, a quote would be escaped.
+  auto tree = end != std::string_view::npos ? parse_json(std::string{line.substr(0, end)} + "}") : nlohmann::json{};
+  return tree.is_object() ? gateway::http::get_bytes(tree, "key") : std::nullopt;
+}
+
 std::optional<saved_key> saved_key_in(std::string_view line) {
   // One stream entry can have a million words, and a word in base64 is two JSON values.
   constexpr size_t depth_max = 8, values_max = 3'000'000;

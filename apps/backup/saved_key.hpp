@@ -37,5 +37,7 @@ struct saved_key {
 std::string to_line(const saved_key& x);
 /// @returns nothing if it is no such line.
 std::optional<saved_key> saved_key_in(std::string_view line);
+/// The key alone, from the beginning of a line. @returns nothing if that ends within the key.
+std::optional<std::string> key_at_start_of(std::string_view line);
 
 } // namespace crema::cli

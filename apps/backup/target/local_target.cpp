@@ -40,7 +40,7 @@ public:
 private:
   std::string path_;
   storage::descriptor file_;
-  std::string piece_ = std::string(size_t{64} << 10, '\0'); ///< Small, since hundreds of files are read at once.
+  std::string piece_ = std::string(size_t{16} << 10, '\0'); ///< Small, since hundreds of files are read at once.
 };
 
 class local_sink final : public file_sink {
