@@ -38,7 +38,10 @@ host_and_port split(const std::string& text, bool port_required) {
 
 } // namespace
 
-std::string to_string(const address& where) { return address_text(where.host, where.port); }
+std::string to_string(const address& where) {
+  auto is_socket = where.port == 0 && where.host.rfind('/', 0) == 0;
+  return is_socket ? where.host : address_text(where.host, where.port);
+}
 
 std::string read_address(const std::string& text, address& result, uint16_t port_if_missing) {
   auto example = port_if_missing != 0 ? port_if_missing : uint16_t{7101};

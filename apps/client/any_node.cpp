@@ -2,8 +2,10 @@
 
 #include "apps/client/client_tls.hpp"
 #include "apps/client/redis_url.hpp"
+#include "apps/client/socket_address.hpp"
 #include "apps/cluster/cluster_command.hpp"
 #include "apps/serve/serve_network.hpp"
+#include "base/text.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -15,13 +17,25 @@ namespace crema::cli {
 namespace {
 
 result<void> read_url(std::string_view text, std::vector<address>& nodes) {
-  CREMA_TRY(auto url, parse_redis_url(text));
+  CREMA_TRY(auto url, parse_node_url(text));
   auto settings = [](const redis_url& x) { return std::tie(x.tls, x.user, x.password, x.db); };
   if (url_of_cluster() && settings(*url_of_cluster()) != settings(url))
     return fail("the URLs differ in more than their hosts and ports (allowed: nodes of one cluster, with one login)");
   if (std::find(nodes.begin(), nodes.end(), url.where) == nodes.end())
     nodes.push_back(url.where);
   url_of_cluster() = std::move(url);
+  return {};
+}
+
+/// The path of a socket has a slash, and the name of a host has none.
+result<void> read_node(std::string_view text, std::vector<address>& nodes) {
+  if (text.find('/') == std::string_view::npos) {
+    auto why = config::read_addresses(std::string{text}, nodes);
+    return why.empty() ? result<void>{} : fail(why);
+  }
+  CREMA_TRY(auto socket, socket_at(text));
+  if (std::find(nodes.begin(), nodes.end(), socket) == nodes.end())
+    nodes.push_back(std::move(socket));
   return {};
 }
 
@@ -34,8 +48,13 @@ result<void> read_nodes(std::string_view text, std::vector<address>& nodes) {
     CREMA_CHECK(read_nodes(text.substr(0, comma), nodes));
     text.remove_prefix(text.find_first_not_of(' ', comma + 1));
   }
-  auto why = config::read_addresses(std::string{text}, nodes);
-  return why.empty() ? result<void>{} : fail(why);
+  if (text.find('/') == std::string_view::npos)
+    return read_node(text, nodes);
+  for (auto word : split(text, ',')) {
+    word.remove_prefix(std::min(word.find_first_not_of(' '), word.size()));
+    CREMA_CHECK(read_node(word, nodes));
+  }
+  return {};
 }
 
 } // namespace
@@ -50,8 +69,10 @@ void add_address_option(CLI::App& command, std::vector<address>& nodes, const st
             throw CLI::ValidationError(name, read.error().text);
         return true;
       },
-      "Nodes to try in order until one answers, also as redis:// or rediss:// URLs (default: " + to_string(address{}) +
-          ", then a local `crema serve` and the cluster that runs from ./" + cluster_options{}.dir + ")");
+      "Nodes to try in order until one answers, also as redis:// or rediss:// URLs, or the path of a Unix socket "
+      "(default: " +
+          to_string(address{}) + ", then a local `crema serve` and the cluster that runs from ./" +
+          cluster_options{}.dir + ")");
   option->type_name("HOST:PORT[,...]")->type_size(1)->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   add_tls_options(command);
 }

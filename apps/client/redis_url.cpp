@@ -1,5 +1,6 @@
 #include "apps/client/redis_url.hpp"
 
+#include "apps/client/socket_address.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 
@@ -71,6 +72,24 @@ result<redis_url> parse_redis_url(std::string_view text) {
   if (!config::read_address(std::string{host}, url.where, port_of_redis).empty())
     return bad_url("has no valid host, or no port from 1 to 65535");
   CREMA_CHECK(read_url_db(text.substr(host.size()), url));
+  return url;
+}
+
+result<redis_url> parse_node_url(std::string_view text) {
+  auto scheme = to_lower(text.substr(0, text.find("://")));
+  if (!is_url(text) || (scheme != "unix" && scheme != "redis+unix"))
+    return parse_redis_url(text);
+  redis_url url;
+  text.remove_prefix(scheme.size() + 3);
+  if (auto at = text.rfind("@/"); at != std::string_view::npos && text.front() != '/') {
+    CREMA_CHECK(read_url_login(text.substr(0, at), url));
+    text.remove_prefix(at + 1);
+  }
+  auto path = text.substr(0, text.find('?'));
+  if (path.substr(0, 1) != "/")
+    return fail("the URL has no absolute path (allowed: unix://[[USER]:PASSWORD@]/PATH[?db=DB])");
+  CREMA_TRY(url.where, socket_at(path));
+  CREMA_CHECK(read_url_db(text.substr(path.size()), url));
   return url;
 }
 

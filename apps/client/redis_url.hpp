@@ -26,6 +26,9 @@ inline bool is_url(std::string_view text) { return text.find("://") != std::stri
 /// A failure never repeats the URL, which may hold a password.
 result<redis_url> parse_redis_url(std::string_view text);
 
+/// Also takes unix://[[USER]:PASSWORD@]/PATH[?db=DB], and redis+unix:// for the same.
+result<redis_url> parse_node_url(std::string_view text);
+
 /// The URL that --address has named, if any. Its login and TLS apply to every node that this process connects to.
 inline std::optional<redis_url>& url_of_cluster() {
   static std::optional<redis_url> url;

@@ -2,6 +2,7 @@
 
 #include "apps/client/client_tls.hpp"
 #include "apps/client/redis_url.hpp"
+#include "apps/client/socket_address.hpp"
 #include "base/whole_number.hpp"
 #include "config/resolve.hpp"
 
@@ -18,6 +19,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 namespace crema::cli {
 
@@ -74,7 +76,19 @@ bool resp_client::wait_for(int fd, short events) {
   }
 }
 
-bool resp_client::connect(const address& where) { return dial(where) && (!uses_tls() || begin_tls()) && log_in(); }
+/// A node speaks no TLS on its Unix socket.
+bool resp_client::connect(const address& where) {
+  auto route = route_to(where);
+  where_ = where;
+  if (!is_socket(route))
+    return dial(where) && (!uses_tls() || begin_tls()) && log_in();
+  sockaddr_un path{AF_UNIX, {}};
+  route.host.copy(path.sun_path, sizeof path.sun_path - 1);
+  socket_ = storage::descriptor{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
+  if (!socket_.valid() || ::connect(socket_.get(), reinterpret_cast<const sockaddr*>(&path), sizeof path) != 0)
+    return fail("cannot connect to " + route.host + ": " + std::strerror(errno));
+  return log_in();
+}
 
 bool resp_client::connect_to_other(const address& where, SSL_CTX* context) {
   return dial(where) && (context == nullptr || begin_tls(context));

@@ -1,6 +1,7 @@
 #include "apps/ctl/ctl_client.hpp"
 
 #include "apps/client/any_node.hpp"
+#include "apps/client/socket_address.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 
@@ -18,6 +19,10 @@ std::optional<answer> ask(resp_client& client, const std::vector<std::string>& w
     why = to_string(client.where()) + " does not answer " + words.front() + " like a node of crema";
     return std::nullopt;
   }
+  if (is_socket(client.where()))
+    for (const auto& m : members_in(*tree))
+      if (m.name == text_in(*tree, "node"))
+        reach_by_socket(m.where, client.where());
   return answer{reply->text, std::move(*tree), client.where()};
 }
 

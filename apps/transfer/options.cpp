@@ -1,8 +1,12 @@
 #include "apps/transfer/options.hpp"
 
 #include "apps/client/redis_url.hpp"
+#include "apps/client/socket_address.hpp"
+#include "base/text.hpp"
 
 #include <CLI/CLI.hpp>
+
+#include <algorithm>
 
 namespace crema::cli {
 
@@ -32,9 +36,14 @@ std::string same_options(const transfer_options& options) {
   const auto& url = url_of_cluster();
   const auto* scheme = url && url->tls ? "rediss://" : url && url->db ? "redis://" : "";
   auto db = url && url->db ? "/" + std::to_string(*url->db) : "";
-  for (const auto& node : options.nodes)
-    words.append(&node == &options.nodes.front() ? " --address " : ",").append(scheme).append(to_string(node) + db);
-  return words;
+  auto text_of = [&](const address& node) {
+    return is_socket(node) && !db.empty() ? "unix://" + node.host + "?db=" + db.substr(1)
+           : is_socket(node)              ? node.host
+                                          : scheme + to_string(node) + db;
+  };
+  auto list = joined(options.nodes, ",", text_of);
+  auto has_socket = std::any_of(options.nodes.begin(), options.nodes.end(), is_socket);
+  return list.empty() ? words : words + " --address " + (has_socket ? shell_word(list) : list);
 }
 
 std::string shell_word(const std::string& word) {
