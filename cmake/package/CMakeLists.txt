@@ -22,23 +22,28 @@ install_compressed(docs/reference/crema.1 ${CMAKE_INSTALL_MANDIR}/man1 crema.1)
 install_compressed(CHANGELOG.md ${CMAKE_INSTALL_DOCDIR} changelog)
 
 # A unit names the binary by its whole path, and `--prefix` may change that at the last moment.
-function(install_unit unit description arguments)
+function(install_unit unit template description arguments)
   install(CODE "
     set(bindir \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
     set(unit ${unit})
     set(description [[${description}]])
     set(arguments [[${arguments}]])
-    configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/crema.service.in\" \"${CMAKE_CURRENT_BINARY_DIR}/${unit}.service\" @ONLY)")
+    configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/${template}\" \"${CMAKE_CURRENT_BINARY_DIR}/${unit}.service\" @ONLY)")
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${unit}.service DESTINATION lib/systemd/system)
 endfunction()
-install_unit(crema "crema, a distributed key-value store" "node --config /etc/crema/crema.json $CREMA_OPTIONS")
-install_unit(crema-serve "crema, with the port and the dbs of Redis" "serve --dir /var/lib/crema/serve")
+install_unit(crema crema.service.in "crema, a distributed key-value store"
+  "node --config /etc/crema/crema.json $CREMA_OPTIONS")
+install_unit(crema-serve crema.service.in "crema, with the port and the dbs of Redis" "serve --dir /var/lib/crema/serve")
+install_unit(crema-backup crema-backup.service.in "" "")
+install(FILES crema-backup.timer DESTINATION lib/systemd/system)
 
 # Only in packages: dpkg keeps what was changed in /etc, `cmake --install` would overwrite it.
 install(FILES crema.json DESTINATION /etc/crema COMPONENT configuration EXCLUDE_FROM_ALL)
 install(FILES crema.default DESTINATION /etc/default RENAME crema COMPONENT configuration EXCLUDE_FROM_ALL)
-install(FILES crema-serve.default DESTINATION /etc/default RENAME crema-serve PERMISSIONS OWNER_READ OWNER_WRITE
-  COMPONENT configuration EXCLUDE_FROM_ALL)
+foreach(unit crema-serve crema-backup)
+  install(FILES ${unit}.default DESTINATION /etc/default RENAME ${unit} PERMISSIONS OWNER_READ OWNER_WRITE
+    COMPONENT configuration EXCLUDE_FROM_ALL)
+endforeach()
 
 # 0.1.0-1~deb12: the next release of Debian has newer libraries, so its package is an upgrade.
 cmake_host_system_information(RESULT system QUERY DISTRIB_ID DISTRIB_VERSION_ID) # debian;12
@@ -69,6 +74,7 @@ set(CPACK_DEBIAN_PACKAGE_RELEASE "1~${system}")
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates) # For backups to S3 over HTTPS.
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS redis-tools)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

@@ -10,7 +10,7 @@ COPY --from=build /crema/build/package/bookworm/ /tmp/package/
 # crema is installed first, so that its user keeps the id that owns existing volumes.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends /tmp/package/*.deb \
- && apt-get install -y --no-install-recommends redis-tools \
+ && apt-get install -y --no-install-recommends ca-certificates redis-tools \
  && rm -rf /tmp/package /var/lib/apt/lists/*
 COPY scripts/container/three-nodes.json /etc/crema/three-nodes.json
 COPY scripts/container/entrypoint /usr/local/bin/entrypoint

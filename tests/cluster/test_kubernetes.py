@@ -4,15 +4,17 @@ import ctypes
 import pathlib
 import re
 import shutil
+import subprocess
 import urllib.error
 import urllib.request
 
-from harness import ClusterCase, wait_until
+from harness import BINARY, ClusterCase, child_setup, wait_until
 from network import Network
 from serve import GROWS_WITHIN, SECRET, Served
 
 FOLDER = pathlib.Path(__file__).parents[2] / "scripts/container"
 MANIFEST = (FOLDER / "kubernetes.yaml").read_text()
+CRON_JOB = (FOLDER / "kubernetes-backup.yaml").read_text()
 SECRETS = {"secret": SECRET, "password": "the-password"}
 IPV6_SWITCH = pathlib.Path("/proc/sys/net/ipv6/conf/all/disable_ipv6")
 CLONE_NEWNS, MS_BIND, MS_REC, MS_PRIVATE = 0x20000, 0x1000, 0x4000, 0x40000
@@ -100,6 +102,19 @@ class Kubernetes(ClusterCase):
             file.write_text(text)
         return [self.add_pod(f"crema-{number}") for number in range(REPLICAS)]
 
+    def assert_cron_job_saves(self, pod, host):
+        """Runs the job on `host`, with a folder as its place. The Service leads to `pod`."""
+        self.assertNotIn(field(r"selector: (\{.*\})"), CRON_JOB)
+        secrets = {**SECRETS, "CREMA_BACKUP_TO": str(self.pods.directory / "backups")}
+        environment = {name: secrets[key] for name, key in re.findall(r"name: (\w+), valueFrom: .*key: (\w+)", CRON_JOB)}
+        words = [re.sub(r"\$\((\w+)\)", lambda x: environment[x[1]], word)
+                 for word in re.search(r"args:\n((?: +- .*\n)+)", CRON_JOB)[1].split()[1::2]]
+        self.etc[0].write_text(self.etc[0].read_text() + f"{pod.host} crema\n")
+        done = subprocess.run([BINARY, *words], env=environment, capture_output=True, text=True, timeout=GROWS_WITHIN, check=False,
+                              preexec_fn=child_setup(Sandbox(self.network.namespaces[host], self.etc)))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("backup 1 is complete: 1 keys", done.stdout)
+
     def test_pods_serve_with_only_ipv6_addresses(self):
         if not IPV6_SWITCH.exists():
             self.skipTest("this machine has no IPv6")
@@ -120,6 +135,7 @@ class Kubernetes(ClusterCase):
         self.assert_serves(0)
         self.assert_error(first.ask("CLUSTER", "SLOTS"), "ERR", "cluster support disabled")
         self.assertIn(f"laddr={first.host}:6379", first.ask("CLIENT", "INFO").decode())
+        self.assert_cron_job_saves(second, 3)
 
         self.network.cut(0)  # The machine of the first pod fails, and takes its volume along.
         first.kill()

@@ -42,6 +42,8 @@ class Install(unittest.TestCase):
             "usr/bin/crema",
             "usr/lib/systemd/system/crema.service",
             "usr/lib/systemd/system/crema-serve.service",
+            "usr/lib/systemd/system/crema-backup.service",
+            "usr/lib/systemd/system/crema-backup.timer",
             "usr/share/bash-completion/completions/crema",
             "usr/share/doc/crema/changelog.gz",
             "usr/share/doc/crema/copyright",
@@ -57,6 +59,14 @@ class Install(unittest.TestCase):
         self.assertNotRegex(unit, "@[a-z]+@")
         unit = (self.root / "usr/lib/systemd/system/crema-serve.service").read_text()
         self.assertIn("=-/etc/default/crema-serve\nExecStart=/usr/bin/crema serve --dir /var/lib/crema/serve\n", unit)
+
+    def test_the_timer_starts_a_backup_with_the_installed_binary(self):
+        units = self.root / "usr/lib/systemd/system"
+        unit = (units / "crema-backup.service").read_text()
+        self.assertIn("=-/etc/default/crema-backup\nExecStart=/usr/bin/crema backup ${CREMA_BACKUP_TO} $CREMA_BACKUP_OPTIONS\n", unit)
+        self.assertIn("CREMA_BACKUP_TO=/var/lib/" + re.search(r"StateDirectory=(\S+)", unit)[1] + " ", unit)
+        self.assertRegex((units / "crema-backup.timer").read_text(), r"(?s)\nOnCalendar=.*\nWantedBy=timers.target\n")
+        self.assertIn("/etc/default/crema-backup\n", (ROOT / "cmake/package/conffiles").read_text())
 
     def test_the_packaged_configuration_is_accepted(self):
         said = output_of(self.binary, "config", "check", ROOT / "cmake/package/crema.json")
