@@ -165,8 +165,10 @@ bool collection_writer::send_whole(collection_part&& part, bool uses_script, boo
 
 bool collection_writer::stage(collection_part&& part) {
   auto& staged = current_->staged;
-  if (!staged)
-    staged.emplace(nodes_, current_->key, keeps_existing_);
+  if (!staged) {
+    const auto* bucket = nodes_.find_bucket(current_->bucket);
+    staged.emplace(nodes_, current_->key, keeps_existing_, bucket == nullptr || !bucket->evicts_expiring);
+  }
   auto outcome = staged->add(std::move(part.commands));
   if (outcome && part.last)
     outcome = staged->attach(part.expires_at);

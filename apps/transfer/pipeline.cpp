@@ -117,9 +117,11 @@ void pipeline::learn(const nlohmann::json& status) {
   buckets_.clear();
   for (const auto& b : list_in(status, "buckets")) {
     buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
-                        text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings",
+                        text_in(b, "mode") != "strong" && text_in(b, "conflict") == "siblings",
                         text_in(b, "mode") == "strong", false, text_in(b, "conflict") == "crdt"});
     read_partitions(b, partitions_, buckets_.back());
+    buckets_.back().evicts_expiring =
+        number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").rfind("volatile-", 0) == 0;
   }
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }

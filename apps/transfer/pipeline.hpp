@@ -30,6 +30,7 @@ struct bucket_facts {
   bool one_partition = false; ///< All keys of the bucket are in one partition.
   bool convergent = false;    ///< Its conflict rule is crdt.
   uint32_t partitions = 0;    ///< Unless `one_partition`. A bucket that was sharded later may have fewer than the ring.
+  bool evicts_expiring = false; ///< It has a budget with a volatile policy.
 
   /// The number by which KV.SNAPSHOT knows the key's partition.
   std::string partition_of(std::string_view key) const;
@@ -49,6 +50,9 @@ public:
   /// @param patience how long it goes on trying while nothing succeeds.
   /// @param rate requests a second; 0: no limit.
   pipeline(const std::vector<address>& given, std::chrono::milliseconds patience, uint32_t rate);
+
+  /// A pipeline to the same nodes, without a rate, and not yet open.
+  pipeline another() const { return {nodes_, patience_, 0}; }
 
   /// Finds a node that serves. @returns false if there is none: why(). So do the others.
   bool open();

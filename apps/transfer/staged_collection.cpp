@@ -16,7 +16,7 @@ namespace {
 constexpr const char* staging_lifetime_ms = "3600000"; // Each step renews it.
 
 /// Not every key can be a hash tag, so the tag is the first number that has the same slot.
-std::string temporary_key_for(const std::string& key) {
+std::string temporary_key_for(const std::string& key, const std::string& suffix) {
   static const auto tags = [] {
     std::vector<uint32_t> by_slot(protocol::slot_count);
     for (uint32_t number = 1, found = 0; found < protocol::slot_count; ++number)
@@ -26,9 +26,15 @@ std::string temporary_key_for(const std::string& key) {
       }
     return by_slot;
   }();
-  std::random_device random;
-  return fmt::format("crema:partial:{{{}}}:{:08x}{:08x}", tags[protocol::slot_of(key)], random(), random());
+  return fmt::format("crema:partial:{{{}}}:{}", tags[protocol::slot_of(key)], suffix);
 }
+
+std::string random_suffix() {
+  std::random_device random;
+  return fmt::format("{:08x}{:08x}", random(), random());
+}
+
+std::string suffix_of(const std::string& key) { return fmt::format("{:016x}", std::hash<std::string>{}(key)); }
 
 } // namespace
 
@@ -40,9 +46,13 @@ result<void> check_transaction(const std::vector<resp_reply>& replies) {
   return {};
 }
 
-staged_collection::staged_collection(pipeline& nodes, std::string key, bool keeps_existing)
-    : nodes_(nodes), key_(std::move(key)), temporary_(temporary_key_for(key_)), counter_(temporary_ + ":step"),
-      keeps_existing_(keeps_existing) {}
+staged_collection::staged_collection(pipeline& nodes, std::string key, bool keeps_existing, bool expires)
+    : nodes_(nodes), attempt_(random_suffix()), key_(std::move(key)),
+      temporary_(temporary_key_for(key_, expires ? attempt_ : suffix_of(key_))), counter_(temporary_ + ":step"),
+      keeps_existing_(keeps_existing), expires_(expires) {
+  if (!expires)
+    gathered_.push_back({"DEL", temporary_});
+}
 
 result<void> staged_collection::add(std::vector<command_words> commands) {
   for (auto& command : commands) {
@@ -50,7 +60,7 @@ result<void> staged_collection::add(std::vector<command_words> commands) {
       gathered_.push_back({"HSET", temporary_, temporary_, ""});
     auto words = with_key(std::move(command), temporary_);
     auto weight = weight_of(words);
-    if (!gathered_.empty() && gathered_weight_ + weight > transaction_weight_max)
+    if (gathered_weight_ > 0 && gathered_weight_ + weight > transaction_weight_max)
       CREMA_CHECK(run_gathered());
     gathered_weight_ += weight;
     gathered_.push_back(std::move(words));
@@ -59,7 +69,8 @@ result<void> staged_collection::add(std::vector<command_words> commands) {
 }
 
 result<void> staged_collection::run_gathered() {
-  gathered_.push_back({"PEXPIRE", temporary_, staging_lifetime_ms});
+  if (expires_)
+    gathered_.push_back({"PEXPIRE", temporary_, staging_lifetime_ms});
   gathered_weight_ = 0;
   return run_step(std::exchange(gathered_, {}));
 }
@@ -80,7 +91,9 @@ void staged_collection::clean_up() {
 result<void> staged_collection::run_step(std::vector<command_words> commands) {
   constexpr std::chrono::milliseconds pause{50};
   commands.insert(commands.begin(), command_words{"MULTI"});
-  commands.push_back({"SET", counter_, std::to_string(++step_), "PX", staging_lifetime_ms});
+  commands.push_back({"SET", counter_, counter_at(++step_)});
+  if (expires_)
+    commands.back().insert(commands.back().end(), {"PX", staging_lifetime_ms});
   commands.push_back({"EXEC"});
   // The pipeline's own deadline does not end this loop if reads succeed and writes do not.
   auto deadline = std::chrono::steady_clock::now() + nodes_.patience();
@@ -109,9 +122,9 @@ result<bool> staged_collection::watch_step() {
   CREMA_TRY(auto replies, exchange(std::move(commands), true));
   CREMA_CHECK(check_transaction(replies));
   const auto& counter = replies[2].text;
-  if (counter == std::to_string(step_))
+  if (counter == counter_at(step_))
     return true;
-  if (step_ > 1 && (counter != std::to_string(step_ - 1) || replies[3].integer == 0))
+  if (step_ > 1 && (counter != counter_at(step_ - 1) || replies[3].integer == 0))
     return fail("the temporary key " + temporary_ + " has expired or was deleted");
   has_kept_key_ = keeps_existing_ && replies.back().integer > 0;
   return has_kept_key_;
