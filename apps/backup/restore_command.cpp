@@ -9,14 +9,27 @@ namespace crema::cli {
 
 namespace {
 
+/// Only the report goes to standard output. The text for people goes to standard error meanwhile.
+int restore_with_report(restore_run& run) {
+  auto* output = std::cout.rdbuf(std::cerr.rdbuf());
+  auto code = run.run();
+  std::cout.rdbuf(output);
+  std::cout << dump(run.report());
+  return code;
+}
+
 int restore(const restore_options& options) {
   if (!options.into.empty() && options.bucket.empty())
     return failed("--into needs --bucket: which one is it?"), exit_usage;
   watch_for_interrupts();
   archive backups;
-  if (!backups.open(options.directory, archive::use::read))
+  if (!backups.open(options.directory, archive::use::read)) {
+    if (options.json)
+      std::cout << dump({{"result", "refused"}, {"errors", nlohmann::json::array({backups.error()})}});
     return failed(backups.error());
-  return restore_run{options, backups}.run();
+  }
+  restore_run run{options, backups};
+  return options.json ? restore_with_report(run) : run.run();
 }
 
 } // namespace
@@ -25,7 +38,9 @@ void add_restore_command(CLI::App& app, action& chosen) {
   auto options = std::make_shared<restore_options>();
   auto* command =
       app.add_subcommand("restore", "Write a backup into a cluster, which may have another number of nodes");
-  command->add_option("DIRECTORY", options->directory, "Where crema backup has saved it")->required();
+  command
+      ->add_option("DIRECTORY", options->directory, "Where crema backup has saved it: a folder or s3://BUCKET/PREFIX")
+      ->required();
   add_transfer_options(*command, *options, "Only this bucket or db (default: all, with users and function libraries)");
   command
       ->add_option("--at", options->at,
@@ -41,12 +56,20 @@ void add_restore_command(CLI::App& app, action& chosen) {
       ->add_flag("--writers-stopped", options->writers_stopped,
                  "Confirm that no client writes, which --missing needs for eventual and causal buckets")
       ->needs("--missing");
+  command
+      ->add_flag("--exact", options->exact,
+                 "Make the buckets equal to the backup: replace its keys, and remove all others. It asks first")
+      ->excludes("--overwrite")
+      ->excludes("--missing");
+  command->add_flag("--yes", options->yes, "With --exact: do not ask")->needs("--exact");
+  command->add_flag("--json", options->json, "Print the outcome as one line of JSON");
   command->add_flag("--dry-run", options->dry_run, "Check everything, say what would be done, and do nothing");
   command->add_option("--skip", options->skip, "Leave out so many keys, as a restore that ended early has said");
   command->footer(
-      "Buckets that the cluster lacks are created. Nothing is changed if a file is damaged, or a bucket has keys "
-      "already.\nExamples:\n  crema restore /backups/shop --address 10.0.0.1:6401\n"
+      "Buckets that the cluster lacks are created. Nothing is changed if a file is damaged, a bucket has keys "
+      "already,\nor the keys have no room.\nExamples:\n  crema restore /backups/shop --address 10.0.0.1:6401\n"
       "  crema restore /backups/shop --at 12 --missing\n"
+      "  crema restore /backups/shop --at 12 --bucket carts --exact\n"
       "  crema restore /backups/shop --at 12 --bucket carts --into carts-before");
   command->callback([options, &chosen] { chosen = [options] { return restore(*options); }; });
 }

@@ -108,15 +108,20 @@ std::vector<protocol::member> members_with_zones(const json& topology) {
 
 class planning {
 public:
-  planning(const backup_point& point, const json& topology)
-      : point_(point), members_(members_with_zones(topology)), nodes_(count_nodes(topology)),
+  planning(const backup_point& point, const json& topology, const json& status, const restore_choice& chosen)
+      : point_(point), chosen_(chosen), members_(members_with_zones(topology)), nodes_(count_nodes(topology)),
         has_groups_(config::size_in(topology, "groups") > 0) {
     for (const auto& b : list_in(topology, "buckets")) {
       there_.push_back({config::configured_bucket(b), false, 0, 0, {}});
-      if (b.contains("shared_budget")) // A backup lists it among the settings of each db.
+      if (b.contains("shared_budget")) { // A backup lists it among the settings of each db.
         there_.back().settings.update(b["shared_budget"]);
+        result.sharing_budget.insert(text_in(b, "name"));
+      }
       dbs_.insert(number_in(b, "db"));
     }
+    for (const auto& b : list_in(status, "buckets"))
+      if (text_in(b, "exact") == "true" && number_in(b, "keys") == 0)
+        empty_.insert(text_in(b, "name"));
   }
 
   /// @param into a name or a db. A bucket that is created for a db is called like those of `crema serve`.
@@ -129,7 +134,7 @@ public:
     auto name = there->name();
     auto are_strong = text_in(there->settings, "mode") == "strong" && text_in(saved.settings, "mode") == "strong";
     if (are_strong || there->kind() == saved.kind())
-      return result.steps.push_back({&saved, name, nullptr, differences(saved.settings, there->settings)});
+      return reuse(saved, *there);
     result.refusals.push_back(fmt::format(
         "bucket {0} is of another kind here: {1}; in the backup: {2} (allowed: --bucket {3} --into NAME, which makes a "
         "new one; or without the one here: 'crema ctl bucket drop {0}')",
@@ -139,6 +144,27 @@ public:
   restore_plan result;
 
 private:
+  /// A db of `crema serve` always begins in one partition, so the backup's own bucket is sharded again if it is empty.
+  void reuse(const saved_bucket& saved, const saved_bucket& there) {
+    auto name = there.name();
+    auto lacks_shards =
+        text_in(saved.settings, "transactions") == "slot" && text_in(there.settings, "transactions") == "bucket";
+    auto shards = lacks_shards && name == saved.name() && empty_.count(name) > 0 && nodes_ > 1;
+    auto settings = saved.settings;
+    if (lacks_shards)
+      for (const auto* field : {"transactions", "ordered_pipelines"})
+        settings.erase(field);
+    auto note = differences(settings, there.settings);
+    if (lacks_shards)
+      note += (note.empty() ? "" : "; ") +
+              (shards ? "it is sharded first, as it was in the backup"
+                      : "it was sharded, and stays in one partition until 'crema ctl bucket shard " + name + "'");
+    auto db = number_in(there.settings, "db");
+    if (auto before = number_in(saved.settings, "db"); db != before && name == saved.name())
+      note += fmt::format("{}it is db {} here, and was db {}", note.empty() ? "" : "; ", db, before);
+    result.steps.push_back({&saved, name, nullptr, std::move(note), db, shards});
+  }
+
   /// Applications select such a number to find a bucket of the backup, so no other one may get it.
   bool is_in_backup(uint64_t db) const {
     return std::any_of(point_.buckets.begin(), point_.buckets.end(),
@@ -166,7 +192,8 @@ private:
       settings["db"] = *wanted_db;
     auto db = number_in(settings, "db");
     if (!dbs_.insert(db).second) {
-      for (uint64_t tried = 0; tried <= protocol::db_max && (is_in_backup(db) || !dbs_.insert(db).second); ++tried)
+      auto is_reserved = [this](uint64_t x) { return is_in_backup(x) || chosen_.dbs_of_users.count(x) > 0; };
+      for (uint64_t tried = 0; tried <= protocol::db_max && (is_reserved(db) || !dbs_.insert(db).second); ++tried)
         db = db == protocol::db_max ? 0 : db + 1;
     }
     auto note = fit_to_cluster(settings);
@@ -174,22 +201,27 @@ private:
       note += fmt::format("{}db {} instead of {}, which is that of another bucket", note.empty() ? "" : "; ", db,
                           number_in(settings, "db"));
     settings["db"] = db;
-    result.steps.push_back({&saved, name, std::move(settings), std::move(note)});
+    result.steps.push_back({&saved, name, std::move(settings), std::move(note), db});
   }
 
   const backup_point& point_;
+  const restore_choice& chosen_;
   std::vector<protocol::member> members_;
   uint64_t nodes_;
   bool has_groups_;
   std::vector<saved_bucket> there_;
-  std::set<uint64_t> dbs_; ///< That are taken.
+  std::set<uint64_t> dbs_;      ///< That are taken.
+  std::set<std::string> empty_; ///< The buckets that are known to have no keys.
 };
 
 } // namespace
 
-restore_plan plan_restore(const backup_point& point, const json& topology, const std::string& bucket,
-                          const std::string& into) {
-  planning x{point, topology};
+bool restore_step::is_strong() const { return text_in(saved->settings, "mode") == "strong"; }
+
+restore_plan plan_restore(const backup_point& point, const json& topology, const json& status,
+                          const restore_choice& chosen) {
+  planning x{point, topology, status, chosen};
+  const auto &bucket = chosen.bucket, &into = chosen.into;
   std::string names;
   for (const auto& b : point.buckets) {
     names += (names.empty() ? "" : ", ") + b.name();

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,19 +14,30 @@ namespace crema::cli {
 
 struct restore_step {
   const saved_bucket* saved = nullptr;
-  std::string into;      ///< The name of the bucket.
-  nlohmann::json create; ///< What create-bucket takes; null: the bucket is there.
-  std::string note;      ///< What is not as it was; empty: nothing.
+  std::string into;        ///< The name of the bucket.
+  nlohmann::json create;   ///< What create-bucket takes; null: the bucket is there.
+  std::string note;        ///< What is not as it was; empty: nothing.
+  uint64_t db = 0;         ///< The bucket's number in the cluster.
+  bool shards = false;     ///< The bucket is sharded before it gets its keys.
+  uint64_t extra_keys = 0; ///< The keys that --exact removes, once they are counted.
+
+  bool is_strong() const;
 };
 
 struct restore_plan {
   std::vector<restore_step> steps;
-  std::vector<std::string> refusals; ///< With a cure each. Nothing may be done if there are any.
+  std::vector<std::string> refusals;    ///< With a cure each. Nothing may be done if there are any.
+  std::set<std::string> sharing_budget; ///< The buckets of the cluster to which the maxmemory of `crema serve` applies.
 };
 
-/// @param topology as KV.TOPOLOGY SHOW tells it.
-/// @param bucket only this one; empty: all. @param into another name for it; empty: its own.
-restore_plan plan_restore(const backup_point& point, const nlohmann::json& topology, const std::string& bucket,
-                          const std::string& into);
+struct restore_choice {
+  std::string bucket;              ///< Only this one; empty: all.
+  std::string into;                ///< Another name or db for it; empty: its own name.
+  std::set<uint64_t> dbs_of_users; ///< A bucket that needs another db avoids these, to which users have rights.
+};
+
+/// @param topology as KV.TOPOLOGY SHOW tells it. @param status as KV.STATUS tells it.
+restore_plan plan_restore(const backup_point& point, const nlohmann::json& topology, const nlohmann::json& status,
+                          const restore_choice& chosen);
 
 } // namespace crema::cli

@@ -1,100 +1,134 @@
 #include "apps/backup/restore_run.hpp"
 
 #include "apps/backup/damage_check.hpp"
-#include "apps/backup/merged_keys.hpp"
-#include "apps/backup/presence_check.hpp"
 #include "apps/backup/users.hpp"
+#include "apps/ctl/shard_command.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/interrupt.hpp"
-#include "apps/transfer/wall_clock.hpp"
 #include "base/text.hpp"
-#include "config/json_reader.hpp"
+#include "base/whole_number.hpp"
 #include "config/json_text.hpp"
-#include "config/loose_json.hpp"
+#include "protocol/ring/ring.hpp"
+#include "protocol/topology/topology_costs.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <iostream>
 
+#include <unistd.h>
+
 namespace crema::cli {
 
 namespace {
 
-bool is_into_strong_bucket(const restore_step& step) {
-  return config::text_in(step.saved->settings, "mode") == "strong";
+room_check::existing_keys fate_of_existing_keys(const restore_options& o) {
+  using fate = room_check::existing_keys;
+  return o.missing ? fate::kept : o.exact ? fate::removed : fate::replaced;
 }
 
-/// The first replaces what there is, and the others add to it, oldest first: so it does no harm to do it twice.
-std::vector<std::vector<std::string>> commands_for(saved_key&& x, bool if_missing) {
-  std::vector<std::vector<std::string>> commands;
-  for (auto value = x.values.rbegin(); value != x.values.rend(); ++value) {
-    commands.push_back({commands.empty() ? "SET" : "KV.PUT", x.key, std::move(value->value)});
-    if (value->expires_at > 0)
-      commands.back().insert(commands.back().end(), {"PXAT", std::to_string(value->expires_at)});
-  }
-  if (if_missing)
-    commands.front().emplace_back("NX");
-  return commands;
+const char* mode_option(const restore_options& o) {
+  return o.missing ? " --missing" : o.exact ? " --exact" : o.overwrite ? " --overwrite" : "";
 }
 
 } // namespace
 
+restore_run::restore_run(const restore_options& o, archive& backups)
+    : o_(o), archive_(backups), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate),
+      room_(nodes_, fate_of_existing_keys(o)) {
+  at_nodes_.where = o.nodes;
+}
+
 int restore_run::run() {
   if (!prepare())
-    return exit_failure;
+    return failures_.tell();
   tell_plan();
   if (o_.dry_run)
     return exit_ok;
-  if (!announce("begins") || !create_buckets())
-    return exit_failure;
-  uint64_t all = 0;
-  for (const auto& step : plan_.steps)
-    all += step.saved->keys;
-  progress_ = std::make_unique<progress>(o_.quiet, all);
-  auto unfinished =
-      std::find_if_not(plan_.steps.begin(), plan_.steps.end(), [this](const auto& x) { return write_bucket(x); });
-  set_budgets();
-  if (unfinished != plan_.steps.end()) {
-    std::vector<std::string> untouched;
-    for (auto step = std::next(unfinished); step != plan_.steps.end(); ++step)
-      if (step->saved->keys > 0)
-        untouched.push_back(step->saved->name());
-    if (!untouched.empty())
-      failures_.add("no key is restored yet in these buckets: " + joined(untouched, ", "));
-    return stop();
+  has_begun_ = is_confirmed_by_operator() && announce("begins");
+  if (has_begun_ && shard_buckets() && create_buckets() && remove_later_keys() && write_keys()) {
+    if (!announce(fmt::format("has written {} keys", keys_.restored())))
+      failures_.add("the end of the restore was not recorded");
+    if (o_.bucket.empty() && !o_.missing)
+      write_settings_and_users();
   }
-  progress_->end("restored", keys_, bytes_);
-  expired_ += collections_.expired();
-  if (expired_ > 0 && !o_.quiet)
-    std::cerr << fmt::format("{} keys have expired since the backup, and were left out\n", expired_);
-  if (o_.missing && !o_.quiet)
-    std::cerr << fmt::format("{} keys exist already, and were kept\n", kept_ + collections_.kept());
-  if (!announce(fmt::format("has written {} keys", keys_)))
-    failures_.add("the end of the restore was not recorded");
-  if (o_.bucket.empty() && !o_.missing)
-    write_settings_and_users();
-  return failures_.tell();
+  auto code = failures_.tell();
+  if (!continuation_.empty())
+    std::cerr << fmt::format("{} keys are restored; to go on: {}\n", keys_.restored(), continuation_);
+  return code;
+}
+
+nlohmann::json restore_run::report() const {
+  auto is_good = failures_.shown().empty();
+  nlohmann::json x{{"result", has_begun_ ? (is_good ? "done" : "failed") : (is_good ? "planned" : "refused")},
+                   {"restored", keys_.restored()},
+                   {"bytes", keys_.bytes()},
+                   {"expired", keys_.expired()},
+                   {"kept", keys_.kept()},
+                   {"removed", removed_},
+                   {"left_out", room_.left_out()},
+                   {"buckets", nlohmann::json::array()},
+                   {"errors", failures_.shown()}};
+  if (point_ != nullptr)
+    x.update({{"backup", point_->number}, {"begun_ms", point_->begun_ms}, {"cluster", point_->cluster}});
+  for (const auto& step : plan_.steps) {
+    x["buckets"].push_back({{"name", step.saved->name()},
+                            {"keys", step.saved->keys},
+                            {"into", step.into},
+                            {"db", step.db},
+                            {"new", !step.create.is_null()},
+                            {"note", step.note}});
+    if (o_.exact)
+      x["buckets"].back()["to_remove"] = step.extra_keys;
+  }
+  if (!continuation_.empty())
+    x["continue_with"] = continuation_;
+  return x;
+}
+
+bool restore_run::refuse(std::string why) {
+  failures_.add(std::move(why));
+  return false;
+}
+
+bool restore_run::stop(std::string why) {
+  continuation_ = "crema restore " + shell_word(o_.directory) + fmt::format(" --at {}", point_->number);
+  if (!o_.into.empty())
+    continuation_ += " --into " + shell_word(o_.into);
+  continuation_ +=
+      fmt::format("{}{}{} --skip {}", same_options(o_), o_.missing || o_.exact ? mode_option(o_) : " --overwrite",
+                  o_.writers_stopped ? " --writers-stopped" : "", keys_.done());
+  return refuse(std::move(why));
+}
+
+merged_keys restore_run::keys_of(const restore_step& step, bool with_values) {
+  return {archive_.target(), archive_.chain_of(*point_, step.saved->name()), with_values,
+          order_of(*step.saved, *point_)};
+}
+
+saved_key_list restore_run::list_of(const restore_step& step) {
+  return {[this, &step] { return keys_of(step, false); }, step.saved->keys};
 }
 
 bool restore_run::prepare() {
   if (!choose_point() || !is_whole())
     return false;
-  if (!nodes_.open()) {
-    failed(nodes_.why());
+  if (!nodes_.open())
+    return refuse(nodes_.why());
+  std::string why;
+  auto topology = ask_at(o_.nodes, {"KV.TOPOLOGY", "SHOW"}, why, commit_timeout);
+  auto status = topology ? nodes_.ask_status() : std::nullopt;
+  if (!status)
+    return refuse(topology ? nodes_.why() : why);
+  plan_ = plan_restore(*point_, topology->tree, *status, {o_.bucket, o_.into, dbs_in_rules(nodes_, *point_)});
+  for (const auto& refusal : plan_.refusals)
+    refuse(refusal);
+  if (!plan_.refusals.empty())
     return false;
-  }
-  ctl_options at_nodes;
-  at_nodes.where = o_.nodes;
-  auto topology = topology_order_at(at_nodes, {"SHOW"});
-  if (!topology)
-    return false;
-  plan_ = plan_restore(*point_, topology->tree, o_.bucket, o_.into);
-  for (const auto& why : plan_.refusals)
-    failed(why);
-  return plan_.refusals.empty() && (o_.missing ? can_fill_in() : o_.overwrite || are_empty());
+  auto may_write = o_.missing ? can_fill_in() : o_.exact ? can_make_exact(*status) : o_.overwrite || are_empty();
+  return may_write && has_room();
 }
 
 bool restore_run::choose_point() {
@@ -102,16 +136,13 @@ bool restore_run::choose_point() {
   auto known = archive_.complete_ones();
   const auto& damaged = archive_.damaged();
   if (auto meant = o_.at != 0 ? damaged.find(o_.at) : damaged.upper_bound(point_ != nullptr ? point_->number : 0);
-      meant != damaged.end()) {
-    failed(meant->second + ", and nothing was changed" +
-           (known.empty() ? "" : " (allowed: --at one of " + known + ")"));
-    return false;
-  }
+      meant != damaged.end())
+    return refuse(meant->second + ", and nothing was changed" +
+                  (known.empty() ? "" : " (allowed: --at one of " + known + ")"));
   if (point_ != nullptr && point_->complete)
     return true;
   auto wanted = o_.at == 0 ? "no complete backup" : fmt::format("no complete backup {}", o_.at);
-  failed(fmt::format("{} has {}{}", o_.directory, wanted, known.empty() ? "" : " (there are: " + known + ")"));
-  return false;
+  return refuse(fmt::format("{} has {}{}", o_.directory, wanted, known.empty() ? "" : " (there are: " + known + ")"));
 }
 
 bool restore_run::is_whole() {
@@ -119,16 +150,17 @@ bool restore_run::is_whole() {
   auto damages = check.of(*point_, o_.bucket);
   if (damages.empty())
     return true;
-  for (const auto& what : damages)
-    failed(what);
   if (interrupted())
-    return false;
+    return refuse("interrupted");
   const auto* other = check.whole_before(*point_, o_.bucket);
-  failed(fmt::format("backup {} cannot be restored, and nothing was changed{}", point_->number,
-                     other == nullptr ? ""
-                                      : fmt::format(" (allowed: --at {}, the backup of {}, which is whole)",
-                                                    other->number, moment_in_words(other->begun_ms))));
-  return false;
+  constexpr size_t named_max = 50; // Leaves room for the last line among the failures that are shown.
+  damages.resize(std::min(damages.size(), named_max));
+  for (auto& what : damages)
+    refuse(std::move(what));
+  return refuse(fmt::format("backup {} cannot be restored, and nothing was changed{}", point_->number,
+                            other == nullptr ? ""
+                                             : fmt::format(" (allowed: --at {}, the backup of {}, which is whole)",
+                                                           other->number, moment_in_words(other->begun_ms))));
 }
 
 bool restore_run::are_empty() {
@@ -137,58 +169,141 @@ bool restore_run::are_empty() {
     if (!step.create.is_null())
       continue;
     auto found = nodes_.select(step.into) ? nodes_.ask({"RANDOMKEY"}) : std::nullopt;
-    if (found && found->what == resp_reply::kind::nil)
-      continue;
-    all = false;
     if (!found || found->is_error())
-      failed("bucket " + step.into + ": " + (found ? without_code(found->text) : nodes_.why()));
-    else
-      failed(fmt::format("bucket {0} has keys already, and nothing was changed (allowed: --overwrite, which replaces "
-                         "those that the backup has, and leaves the others; --missing, which writes only the keys that "
-                         "it lacks; --bucket {1} --into NAME; or an empty "
-                         "bucket: 'crema ctl bucket drop {0}')",
-                         step.into, step.saved->name()));
+      all = refuse("bucket " + step.into + ": " + (found ? without_code(found->text) : nodes_.why()));
+    else if (found->what != resp_reply::kind::nil)
+      all = refuse(fmt::format(
+          "bucket {0} has keys already, and nothing was changed (allowed: --overwrite, which replaces those that the "
+          "backup has, and leaves the others; --exact, which also removes the others; --missing, which writes only the "
+          "keys that it lacks; --bucket {1} --into NAME; or an empty bucket: 'crema ctl bucket drop {0}')",
+          step.into, step.saved->name()));
   }
   return all;
 }
 
-bool restore_run::can_fill_in() const {
+bool restore_run::can_fill_in() {
   auto all = true;
   for (const auto& step : plan_.steps)
-    if (!is_into_strong_bucket(step) && step.saved->keys > 0 && !o_.writers_stopped) {
-      all = false;
-      failed(fmt::format(
+    if (!step.is_strong() && step.saved->keys > 0 && !o_.writers_stopped)
+      all = refuse(fmt::format(
           "bucket {} is not strong and has no conditional write, so --missing could overwrite a concurrent write; "
           "nothing was changed (allowed: stop the writers and add --writers-stopped, or choose another --bucket)",
           step.into));
-    }
   return all;
 }
 
-bool restore_run::announce(const std::string& state) {
-  auto is_sent =
-      nodes_.announce(fmt::format("crema restore{} of backup {} ({}) into {} {}",
-                                  o_.missing     ? " --missing"
-                                  : o_.overwrite ? " --overwrite"
-                                                 : "",
-                                  point_->number, moment_in_words(point_->begun_ms),
-                                  o_.bucket.empty() ? "all its buckets" : "bucket " + plan_.steps.front().into, state));
-  if (!is_sent)
-    failed(nodes_.why());
-  return is_sent;
+bool restore_run::can_make_exact(const nlohmann::json& status) {
+  std::vector<std::string> absent;
+  for (const auto& m : list_in(status, "members"))
+    if (text_in(m, "state") != "up" && !is_vacated_and_down(m))
+      absent.push_back(text_in(m, "name"));
+  for (auto& step : plan_.steps) {
+    if (!step.create.is_null())
+      continue;
+    if (step.saved->missing > 0)
+      return refuse(fmt::format("backup {} may lack keys of bucket {}, which --exact would remove; nothing was changed "
+                                "(allowed: --overwrite, or --at a whole backup)",
+                                point_->number, step.saved->name()));
+    if (!step.is_strong() && !absent.empty())
+      return refuse(fmt::format("bucket {} is not strong, so later keys could return from {}; nothing was changed "
+                                "(allowed: when all members are up, or --overwrite)",
+                                step.into, joined(absent)));
+    auto count = nodes_.select(step.into) ? count_extra_keys(nodes_, list_of(step)) : fail(nodes_.why());
+    if (!count)
+      return refuse("bucket " + step.into + ": " + count.error().text + "; nothing was changed");
+    step.extra_keys = *count;
+  }
+  return true;
+}
+
+/// The values are read an extra time only if a budget applies, or the disks are nearly too small.
+bool restore_run::has_room() {
+  uint64_t packed = 0, read = 0;
+  for (const auto& step : plan_.steps)
+    for (const auto* saved : archive_.chain_of(*point_, step.saved->name()))
+      for (const auto& part : saved->parts)
+        packed += part.values.bytes;
+  auto fits = room_.open();
+  for (const auto& step : plan_.steps) {
+    if (!step.create.is_null())
+      room_.add_bucket(step.create);
+    if (step.shards)
+      room_.set_sharded(step.into, true);
+    if (o_.exact)
+      room_.expect(step.into, data_volume{});
+    if (fits && room_.may_lack_room(step.into, 2 * packed))
+      fits = expect_keys(step, read);
+    else
+      read += step.saved->keys;
+  }
+  if (fits)
+    fits = room_.verdict();
+  return fits || refuse(fits.error().text + "; nothing was changed");
+}
+
+result<void> restore_run::expect_keys(const restore_step& step, uint64_t& read) {
+  progress shown{o_.quiet, step.saved->keys, "keys measured"};
+  auto saved = keys_of(step, true);
+  uint64_t first = read, bytes = 0;
+  while (auto x = saved.next()) {
+    if (interrupted())
+      return fail("interrupted");
+    read += x->begins_key() ? 1 : 0;
+    auto key = as_incoming(*x);
+    if (read > o_.skip)
+      CREMA_CHECK(room_.expect(step.into, key));
+    bytes += footprint_of(key).least;
+    shown.show(read - first, bytes, read - first);
+  }
+  return saved.error().empty() ? result<void>{} : fail(saved.error());
 }
 
 void restore_run::tell_plan() const {
-  if (o_.quiet && !o_.dry_run)
+  auto asks = o_.exact && !o_.yes;
+  if (o_.quiet && !o_.dry_run && !asks)
     return;
   std::cout << fmt::format("backup {} of {}, cluster {}\n", point_->number, moment_in_words(point_->begun_ms),
                            point_->cluster);
   for (const auto& step : plan_.steps)
-    std::cout << fmt::format("bucket {}: {} keys, into {} bucket{}{}{}\n", step.saved->name(), step.saved->keys,
-                             step.create.is_null() ? "the" : "a new",
-                             step.into == step.saved->name() ? "" : " " + step.into, step.note.empty() ? "" : "; ",
-                             step.note);
+    std::cout << fmt::format(
+        "bucket {}: {} keys, into {} bucket{}{}{}{}\n", step.saved->name(), step.saved->keys,
+        step.create.is_null() ? "the" : "a new", step.into == step.saved->name() ? "" : " " + step.into,
+        step.extra_keys > 0 ? fmt::format(", from which {} keys are removed", step.extra_keys) : "",
+        step.note.empty() ? "" : "; ", step.note);
   std::cout << std::flush;
+}
+
+bool restore_run::is_confirmed_by_operator() {
+  if (!o_.exact || o_.yes)
+    return true;
+  if (o_.json || ::isatty(STDIN_FILENO) == 0)
+    return refuse("--exact discards all writes since the backup; nothing was changed: pass --yes, or confirm on a "
+                  "terminal");
+  return is_confirmed("Discard all writes to these buckets since the backup?") || refuse("nothing was changed");
+}
+
+bool restore_run::announce(const std::string& state) {
+  auto where = o_.bucket.empty() ? "all its buckets" : "bucket " + plan_.steps.front().into;
+  return nodes_.announce(fmt::format("crema restore{} of backup {} ({}) into {} {}", mode_option(o_), point_->number,
+                                     moment_in_words(point_->begun_ms), where, state)) ||
+         refuse(nodes_.why());
+}
+
+/// A cluster that cannot shard now, as during an upgrade, still gets the keys if they fit one partition.
+bool restore_run::shard_buckets() {
+  for (auto& step : plan_.steps) {
+    auto order = at_nodes_;
+    order.changes = {step.into};
+    order.yes = order.wait = true;
+    if (!step.shards || shard_bucket(order) == exit_ok)
+      continue;
+    room_.set_sharded(step.into, false);
+    if (auto fits = room_.verdict(); !fits || interrupted())
+      return refuse((fits ? "interrupted" : fits.error().text) + "; no key was written");
+    std::cerr << fmt::format("bucket {0} stays in one partition until 'crema ctl bucket shard {0}'\n", step.into);
+    step.note = "it could not be sharded, and stays in one partition";
+  }
+  return true;
 }
 
 bool restore_run::create_buckets() {
@@ -198,7 +313,55 @@ bool restore_run::create_buckets() {
       changes.push_back({{"create-bucket", step.create}});
       changes.back()["create-bucket"].erase("maxmemory");
     }
-  return change_buckets(changes);
+  if (!change_buckets(changes))
+    return refuse("the new buckets were not created, and no key was written");
+  return changes.empty() || (nodes_.select(plan_.steps.back().into) && nodes_.learn_buckets()) || stop(nodes_.why());
+}
+
+/// This comes before the writes, which may need the room.
+bool restore_run::remove_later_keys() {
+  for (const auto& step : plan_.steps) {
+    if (!o_.exact || !step.create.is_null())
+      continue;
+    auto done = nodes_.select(step.into) ? remove_extra_keys(nodes_, list_of(step), removed_) : fail(nodes_.why());
+    if (!done)
+      return stop("bucket " + step.into + ": " + done.error().text);
+  }
+  if (o_.exact && !o_.quiet)
+    std::cerr << fmt::format("removed {} keys that the backup does not have\n", removed_);
+  return true;
+}
+
+bool restore_run::write_keys() {
+  uint64_t all = 0;
+  for (const auto& step : plan_.steps)
+    all += step.saved->keys;
+  progress shown{o_.quiet, all};
+  result<void> written;
+  std::vector<std::string> untouched;
+  for (const auto& step : plan_.steps)
+    if (written)
+      written = keys_.write_bucket(step, keys_of(step, true), shown);
+    else if (step.saved->keys > 0)
+      untouched.push_back(step.saved->name());
+  shown.clear();
+  for (auto& line : room_.left_out_in_words())
+    failures_.add(std::move(line));
+  for (const auto& step : plan_.steps)
+    if (room_.may_have_evicted(step.into))
+      std::cerr << fmt::format(
+          "bucket {} is full, so its restored keys without expiry may have evicted keys with one\n", step.into);
+  set_budgets();
+  if (!untouched.empty())
+    failures_.add("no key is restored yet in these buckets: " + joined(untouched, ", "));
+  if (!written)
+    return stop(written.error().text);
+  shown.end("restored", keys_.restored(), keys_.bytes());
+  if (keys_.expired() > 0 && !o_.quiet)
+    std::cerr << fmt::format("{} keys have expired since the backup, and were left out\n", keys_.expired());
+  if (o_.missing && !o_.quiet)
+    std::cerr << fmt::format("{} keys exist already, and were kept\n", keys_.kept());
+  return true;
 }
 
 /// A new bucket gets its budget after its keys. A full one is a little above its budget, and would refuse the last
@@ -206,131 +369,55 @@ bool restore_run::create_buckets() {
 void restore_run::set_budgets() {
   auto changes = nlohmann::json::array();
   for (const auto& step : plan_.steps)
-    if (auto bytes = config::number_in(step.create, "maxmemory"); bytes > 0)
+    if (auto bytes = number_in(step.create, "maxmemory"); bytes > 0)
       changes.push_back({{"set-bucket", {{"name", step.into}, {"maxmemory", bytes}}}});
   if (!change_buckets(changes))
     failures_.add("maxmemory was not restored: set it with `crema ctl bucket set`");
 }
 
 bool restore_run::change_buckets(const nlohmann::json& changes) const {
-  if (changes.empty())
-    return true;
-  ctl_options at_nodes;
-  at_nodes.where = o_.nodes;
-  return change_at_once(at_nodes, exact_json_text(changes)).has_value();
-}
-
-bool restore_run::write_bucket(const restore_step& step) {
-  const auto& name = step.saved->name();
-  merged_keys saved{archive_.target(), archive_.chain_of(*point_, name), true, order_of(*step.saved, *point_)};
-  auto is_known = nodes_.find_bucket(step.into) != nullptr; // False if this restore has created it.
-  if (!nodes_.select(step.into) || (!is_known && !nodes_.learn_buckets())) {
-    why_ = nodes_.why();
-    return false;
-  }
-  auto served = true;
-  presence_check checked{saved, nodes_, is_into_strong_bucket(step)};
-  room_check room{nodes_};
-  result<bool> fits = true;
-  while (auto x = o_.missing ? checked.next() : saved.next()) {
-    read_ += x->begins_key() ? 1 : 0;
-    if (read_ <= o_.skip)
-      continue;
-    progress_->resume_at(o_.skip);
-    if (o_.missing && is_into_strong_bucket(step) && !checked.is_present())
-      fits = room.admits(*x);
-    if (!fits)
-      break;
-    if (checked.is_present())
-      kept_ += x->begins_key() ? 1 : 0;
-    else if (!*fits)
-      served = leave_out();
-    else
-      served = x->part ? write_part(step, std::move(*x)) : write_values(step, std::move(*x));
-    if (!served || interrupted())
-      break;
-    progress_->show(keys_, bytes_, read_);
-  }
-  tell_lack_of_room(step, room);
-  why_ = !fits ? fits.error().text : checked.error().empty() ? saved.error() : checked.error();
-  served = served && checked.error().empty();
-  served = served && (interrupted() || !fits ? collections_.discard() : collections_.break_off()) && nodes_.finish();
-  if (!served && why_.empty())
-    why_ = nodes_.why();
-  if (interrupted())
-    why_ = "interrupted";
-  return served && why_.empty();
-}
-
-bool restore_run::leave_out() {
-  skip_max_ = std::min(skip_max_, read_ - 1);
-  return collections_.discard();
-}
-
-void restore_run::tell_lack_of_room(const restore_step& step, const room_check& room) {
-  if (room.left_out() > 0)
-    failures_.add(fmt::format("bucket {}: {} keys were left out, because they would evict existing ones. Raise "
-                              "maxmemory and run the command again to restore them",
-                              step.into, room.left_out()));
-  if (room.may_have_evicted()) {
-    progress_->clear();
-    std::cerr << fmt::format("bucket {} is full, so its restored keys without expiry may have evicted keys with one\n",
-                             step.into);
-  }
-}
-
-bool restore_run::write_values(const restore_step& step, saved_key&& x) {
-  auto now = ms_since_1970();
-  auto is_over = [now](const saved_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
-  x.values.erase(std::remove_if(x.values.begin(), x.values.end(), is_over), x.values.end());
-  if (x.values.empty()) {
-    ++expired_;
-    return true;
-  }
-  for (const auto& value : x.values)
-    bytes_ += x.key.size() + value.value.size();
-  auto answered = [this, key = x.key, &step, number = read_](const std::vector<resp_reply>& replies) {
-    done_ = number;
-    for (const auto& reply : replies)
-      if (reply.is_error())
-        return failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), step.into, without_code(reply.text)));
-    ++(replies.front().what == resp_reply::kind::nil ? kept_ : keys_);
-  };
-  return collections_.break_off() &&
-         nodes_.send({commands_for(std::move(x), o_.missing && is_into_strong_bucket(step)), answered});
-}
-
-bool restore_run::write_part(const restore_step& step, saved_key&& x) {
-  bytes_ += x.part->bytes();
-  auto report = [this, key = x.key, &step, number = read_](const result<void>& outcome) {
-    if (!outcome)
-      return failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), step.into, outcome.error().text));
-    done_ = number;
-    ++keys_;
-  };
-  return collections_.write(step.into, x.key, std::move(*x.part), report);
+  return changes.empty() || change_at_once(at_nodes_, exact_json_text(changes)).has_value();
 }
 
 /// Users come last, because a restored password may end this client's access.
 void restore_run::write_settings_and_users() {
-  for (const auto& note : restore_cluster_settings(nodes_, point_->settings, o_.overwrite, failures_))
+  auto settings = point_->settings;
+  drop_exceeded_budget(settings);
+  for (const auto& note : restore_cluster_settings(nodes_, settings, o_.replaces(), failures_))
     std::cerr << harmless(note) << "\n";
-  for (const auto& note : restore_users(nodes_, *point_, failures_))
-    std::cerr << note << "\n";
+  std::map<uint64_t, uint64_t> dbs;
+  for (const auto& step : plan_.steps)
+    dbs[number_in(step.saved->settings, "db")] = step.db;
+  for (const auto& note : restore_users(nodes_, *point_, dbs, failures_))
+    std::cerr << harmless(note) << "\n";
 }
 
-/// Says why, and how to go on.
-int restore_run::stop() {
-  progress_->clear();
-  failures_.tell();
-  failed(why_);
-  auto command = "crema restore " + shell_word(o_.directory) + fmt::format(" --at {}", point_->number);
-  if (!o_.into.empty())
-    command += " --into " + shell_word(o_.into);
-  const auto* how = o_.writers_stopped ? "--missing --writers-stopped" : o_.missing ? "--missing" : "--overwrite";
-  std::cerr << fmt::format("{} keys are restored; to go on: {}{} {} --skip {}\n", keys_, command, same_options(o_), how,
-                           std::max(std::min(done_, skip_max_), o_.skip));
-  return exit_failure;
+/// The saved budget of `crema serve` would evict keys if the dbs now hold more than the backup.
+void restore_run::drop_exceeded_budget(cluster_settings& settings) {
+  auto saved = settings.others.find(protocol::setting::maxmemory);
+  if (saved == settings.others.end())
+    return;
+  auto budget = protocol::parse_whole<uint64_t>(saved->second).value_or(0);
+  auto status = nodes_.ask_status();
+  uint64_t used = 0, keys = 0;
+  for (const auto& b : list_in(status.value_or(nlohmann::json::object()), "buckets"))
+    if (plan_.sharing_budget.count(text_in(b, "name")) > 0) {
+      used += number_in(b, "bytes");
+      keys += number_in(b, "keys");
+    }
+  uint64_t saved_keys = 0;
+  for (const auto& step : plan_.steps)
+    saved_keys += plan_.sharing_budget.count(step.into) > 0 ? step.saved->keys : 0;
+  // A full cache is a little above its budget, and one without a policy may be far above it.
+  auto is_as_saved = keys <= saved_keys &&
+                     (used <= budget + budget / 20 || settings.others.count(protocol::setting::maxmemory_policy) == 0);
+  if (status && (used <= budget || is_as_saved))
+    return;
+  settings.others.erase(saved);
+  settings.others.erase(protocol::setting::maxmemory_policy);
+  failures_.add(
+      fmt::format("maxmemory {} and its policy were not restored: {}", budget,
+                  status ? "the dbs hold " + protocol::bytes_in_words(used) + ", and could lose keys" : nodes_.why()));
 }
 
 } // namespace crema::cli

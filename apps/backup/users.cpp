@@ -1,70 +1,158 @@
 #include "apps/backup/users.hpp"
 
+#include "apps/ctl/status_table.hpp"
+#include "base/text.hpp"
+#include "base/whole_number.hpp"
+
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <map>
-#include <sstream>
 
 namespace crema::cli {
 
 namespace {
 
-/// "user NAME on ~* ..." -> the name, and the words of ACL SETUSER.
-std::pair<std::string, std::vector<std::string>> user_in(const std::string& line) {
-  std::istringstream words{line};
-  std::string user, name;
-  words >> user >> name;
-  std::vector<std::string> rights;
-  for (std::string word; words >> word;)
-    rights.push_back(std::move(word));
-  return {std::move(name), std::move(rights)};
+constexpr std::string_view bucket_rule = "bucket:";
+
+struct listed_user {
+  std::string name;
+  std::vector<std::string> rules; ///< The words of ACL SETUSER.
+
+  bool needs_no_login() const {
+    auto has = [this](const char* word) { return std::find(rules.begin(), rules.end(), word) != rules.end(); };
+    return has("on") && has("nopass");
+  }
+};
+
+/// @param line "user NAME on ~* ..."
+listed_user user_in(std::string_view line) {
+  auto words = split(line);
+  return words.size() < 2 ? listed_user{} : listed_user{std::string{words[1]}, {words.begin() + 2, words.end()}};
 }
 
-bool needs_no_login(const std::vector<std::string>& rights) {
-  auto has = [&rights](const char* word) { return std::find(rights.begin(), rights.end(), word) != rights.end(); };
-  return has("on") && has("nopass");
+/// ACL LIST writes "resetbuckets" before these rules, and the commands after them, so they have no parenthesis.
+std::optional<uint16_t> db_in_rule(std::string_view rule) {
+  return rule.substr(0, bucket_rule.size()) == bucket_rule
+             ? protocol::parse_whole<uint16_t>(rule.substr(bucket_rule.size()))
+             : std::nullopt;
 }
+
+/// @param taken the dbs of the cluster. @returns the changes in words.
+std::vector<std::string> renumber_rules(listed_user& user, const std::map<uint64_t, uint64_t>& dbs,
+                                        const std::set<uint64_t>& taken) {
+  std::vector<std::string> rules, changes;
+  for (auto& rule : user.rules) {
+    auto db = db_in_rule(rule);
+    auto moved = db ? dbs.find(*db) : dbs.end();
+    if (moved != dbs.end() && moved->second != *db) {
+      rules.push_back(fmt::format("{}{}", bucket_rule, moved->second));
+      changes.push_back(fmt::format("gets db {} instead of {}, as its bucket has", moved->second, *db));
+    } else if (db && moved == dbs.end() && taken.count(*db) > 0) {
+      changes.push_back(fmt::format("loses db {}, whose bucket here is not from the backup", *db));
+    } else {
+      rules.push_back(std::move(rule));
+    }
+  }
+  user.rules = std::move(rules);
+  return changes;
+}
+
+/// Each change of users rewrites all of them, so they are created in few steps.
+class user_loader {
+public:
+  user_loader(pipeline& nodes, failures& failed_ones) : nodes_(nodes), failures_(failed_ones) {}
+
+  /// Halves a step that is refused, to find the users that cause it. @returns the number of created users.
+  size_t create(const listed_user* first, size_t count) {
+    if (count <= 1)
+      return count == 1 && set(*first) ? 1 : 0;
+    if (has_bulk_command_ && load_at_once(first, count))
+      return count;
+    return create(first, count / 2) + create(first + count / 2, count - count / 2);
+  }
+
+  bool set(const listed_user& user) {
+    std::vector<std::string> command{"ACL", "SETUSER", user.name, "reset"};
+    command.insert(command.end(), user.rules.begin(), user.rules.end());
+    auto reply = nodes_.ask(command);
+    if (reply && !reply->is_error())
+      return true;
+    failures_.add(harmless("user " + user.name + ": " + (reply ? without_code(reply->text) : nodes_.why())));
+    return false;
+  }
+
+private:
+  bool load_at_once(const listed_user* first, size_t count) {
+    std::string text;
+    for (const auto* user = first; user != first + count; ++user)
+      text += "user " + user->name + " " + joined(user->rules, " ") + "\n";
+    auto reply = nodes_.ask({"KV.ACL", std::move(text)});
+    has_bulk_command_ =
+        reply && reply->text.rfind("ERR unknown command", 0) != 0 && reply->text.rfind("NOPERM", 0) != 0;
+    return reply && !reply->is_error();
+  }
+
+  pipeline& nodes_;
+  failures& failures_;
+  bool has_bulk_command_ = true; // Releases before 0.4.0 lack it.
+};
 
 } // namespace
 
-std::vector<std::string> restore_users(pipeline& nodes, const backup_point& point, failures& failed_ones) {
+std::set<uint64_t> dbs_in_rules(pipeline& nodes, const backup_point& point) {
+  std::set<uint64_t> dbs;
+  auto add = [&dbs](std::string_view line) {
+    for (auto rule : split(line))
+      if (auto db = db_in_rule(rule))
+        dbs.insert(*db);
+  };
+  std::for_each(point.users.begin(), point.users.end(), add);
+  if (auto told = nodes.ask({"ACL", "LIST"})) // A user who may not list the users can still restore keys.
+    for (const auto& user : told->elements)
+      add(user.text);
+  return dbs;
+}
+
+std::vector<std::string> restore_users(pipeline& nodes, const backup_point& point,
+                                       const std::map<uint64_t, uint64_t>& dbs, failures& failed_ones) {
   if (point.users.empty())
     return {"the backup has no users: " + point.users_missing};
-  auto told = nodes.ask({"ACL", "LIST"});
+  auto told = nodes.learn_buckets() ? nodes.ask({"ACL", "LIST"}) : std::nullopt;
   if (!told || told->is_error()) {
     failed_ones.add("users were not restored: " + (told ? without_code(told->text) : nodes.why()));
     return {};
   }
-  std::map<std::string, std::vector<std::string>> there;
-  for (const auto& user : told->elements)
-    there.insert(user_in(user.text));
-  size_t made = 0;
-  std::string kept;
-  auto lines = point.users; // The default user is last: its password ends this client's access.
-  std::stable_partition(lines.begin(), lines.end(), [](const auto& line) { return user_in(line).first != "default"; });
-  std::vector<std::string> notes;
-  for (const auto& line : lines) {
-    auto [name, rights] = user_in(line);
-    auto known = there.find(name);
-    auto closes = known != there.end() && name == "default" && needs_no_login(known->second) && !needs_no_login(rights);
-    if (known != there.end() && !closes) {
-      if (known->second != rights)
-        kept += (kept.empty() ? "" : ", ") + name;
+  std::map<std::string, listed_user> there;
+  for (const auto& line : told->elements)
+    there[user_in(line.text).name] = user_in(line.text);
+  std::set<uint64_t> taken;
+  for (const auto& bucket : nodes.buckets())
+    taken.insert(bucket.db);
+  std::vector<listed_user> missing;
+  std::optional<listed_user> closing;
+  std::vector<std::string> notes, kept;
+  for (const auto& line : point.users) {
+    auto user = user_in(line);
+    auto changes = renumber_rules(user, dbs, taken);
+    auto known = there.find(user.name);
+    auto exists = known != there.end();
+    if (exists && !(user.name == "default" && known->second.needs_no_login() && !user.needs_no_login())) {
+      if (known->second.rules != user.rules)
+        kept.push_back(user.name);
       continue;
     }
-    std::vector<std::string> command{"ACL", "SETUSER", name, "reset"};
-    command.insert(command.end(), rights.begin(), rights.end());
-    auto reply = nodes.ask(command);
-    if (!reply || reply->is_error())
-      failed_ones.add("user " + name + ": " + (reply ? without_code(reply->text) : nodes.why()));
-    else if (closes)
-      notes.emplace_back("clients now have to log in, as in the cluster that was backed up");
-    else
-      ++made;
+    if (!changes.empty())
+      notes.push_back("user " + user.name + " " + joined(changes, "; "));
+    (exists ? closing.emplace() : missing.emplace_back()) = std::move(user);
   }
+  user_loader loader{nodes, failed_ones};
+  auto made = loader.create(missing.data(), missing.size());
+  if (closing && loader.set(*closing)) // This comes last, because the password ends this client's access.
+    notes.emplace_back("clients now have to log in, as in the cluster that was backed up");
   if (made > 0)
     notes.push_back("users restored: " + std::to_string(made));
   if (!kept.empty())
-    notes.push_back("users that are not as in the backup, and stay as they are here: " + kept +
+    notes.push_back("users that are not as in the backup, and stay as they are here: " + joined(kept) +
                     " ('crema ctl password' sets a password)");
   return notes;
 }

@@ -10,6 +10,8 @@
 #include "apps/transfer/options.hpp"
 #include "apps/transfer/pipeline.hpp"
 #include "apps/transfer/progress.hpp"
+#include "apps/transfer/room_check.hpp"
+#include "apps/transfer/sibling_writes.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "config/json_reader.hpp"
 
@@ -20,6 +22,7 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <unordered_set>
 
 #include <unistd.h>
 
@@ -34,19 +37,31 @@ struct load_options : transfer_options {
   load_arguments arguments() const { return {file, same_options(*this)}; }
 };
 
-/// In a bucket with siblings the first command replaces what there is, and the others add to it, oldest first: so it
-/// does no harm to do it twice. Other buckets keep one value.
-std::vector<command_words> commands_for(const record& x, const bucket_facts& bucket) {
-  if (!bucket.siblings)
-    return {set_command(x, x.values.front())};
+/// Oldest first. A bucket without siblings gets only the newest value.
+std::vector<command_words> sets_for(const record& x, const bucket_facts& bucket) {
   std::vector<command_words> commands;
-  for (auto value = x.values.rbegin(); value != x.values.rend(); ++value) {
-    commands.push_back(set_command(x, *value));
-    if (commands.size() > 1)
-      commands.back().front() = "KV.PUT";
-  }
+  for (auto i = bucket.siblings ? x.values.size() : 1; i-- > 0;)
+    commands.push_back(set_command(x, x.values[i]));
   return commands;
 }
+
+/// A list of commands can set one key many times, which takes room once.
+class repeated_keys {
+public:
+  /// Remembers the first million keys.
+  bool has_seen(const std::string& bucket, const incoming_key& x) {
+    constexpr size_t remembered_max = 1'000'000;
+    if (x.begins()) {
+      auto hash = std::hash<std::string>{}(bucket + " " + std::string{x.key});
+      is_repeated_ = hashes_.size() < remembered_max ? !hashes_.insert(hash).second : hashes_.count(hash) > 0;
+    }
+    return is_repeated_;
+  }
+
+private:
+  std::unordered_set<size_t> hashes_;
+  bool is_repeated_ = false;
+};
 
 class load_run {
 public:
@@ -58,7 +73,7 @@ public:
   int run() {
     if (!nodes_.open())
       return failed(nodes_.why());
-    if (auto checked = check_whole_file(); !checked)
+    if (auto checked = room_.open().and_then([this] { return check_whole_file(); }); !checked)
       return failed(checked.error().text);
     if (!nodes_.announce("crema load begins"))
       return failed(nodes_.why());
@@ -76,12 +91,18 @@ public:
     expired_ += collections_.expired();
     if (expired_ > 0 && !o_.quiet)
       std::cerr << fmt::format("{} keys have expired since the dump, and were left out\n", expired_);
-    return failures_.tell();
+    return tell_failures();
   }
 
 private:
   void fail(uint64_t number, const std::string& why) {
     failures_.add(fmt::format("{} {}: {}", reader_.unit(), number, why));
+  }
+
+  int tell_failures() {
+    for (auto& line : room_.left_out_in_words())
+      failures_.add(std::move(line));
+    return failures_.tell();
   }
 
   const std::string& bucket_name_of(const record& x) const {
@@ -117,21 +138,26 @@ private:
 
   /// Reads a file once in advance. Commands depend on each other, so none of them is loaded if one cannot be. A pipe
   /// of JSON cannot be read twice, so it is checked as it comes.
-  result<void> check_whole_file() const {
+  result<void> check_whole_file() {
     const auto* chosen = nodes_.find_bucket(o_.bucket);
     auto is_strong = [](const bucket_facts& b) { return b.strong; };
     auto all_strong =
         chosen != nullptr ? chosen->strong : std::all_of(nodes_.buckets().begin(), nodes_.buckets().end(), is_strong);
-    if (!in_.is_file() || (all_strong && in_.begins_with_json()))
+    auto checks_room = room_.may_lack_room(chosen != nullptr ? chosen->name : "", in_.size());
+    if (!in_.is_file() || (all_strong && in_.begins_with_json() && !checks_room))
       return {};
     auto start = ::lseek(in_.fd(), 0, SEEK_CUR);
     record_reader ahead{in_.fd(), o_.skip};
-    ahead.skip_json_strings();
+    if (!checks_room)
+      ahead.skip_json_strings();
+    repeated_keys repeats;
     collection_gatherer gathered{collection_gatherer::limit::none};
     while (auto entry = ahead.next()) {
       auto* x = std::get_if<record>(&entry->what);
-      if (auto checked = x != nullptr ? check_ahead(*x, gathered, ahead.unit(), entry->number) : result<void>{};
-          !checked)
+      auto checked = x != nullptr && checks_room ? expect(*x, repeats) : result<void>{};
+      if (checked && x != nullptr)
+        checked = check_ahead(*x, gathered, ahead.unit(), entry->number);
+      if (!checked)
         return crema::fail(checked.error().text + "; nothing was loaded");
       if (entry->is_other_command && !in_.begins_with_json())
         return crema::fail(fmt::format("{} {}: {}\ncrema: {}", ahead.unit(), entry->number,
@@ -141,7 +167,14 @@ private:
     if (!ahead.error().empty() || ::lseek(in_.fd(), start, SEEK_SET) < 0)
       return crema::fail("cannot read " + o_.file + ": " +
                          (ahead.error().empty() ? std::strerror(errno) : ahead.error()));
-    return {};
+    auto fits = room_.verdict();
+    return fits ? fits : crema::fail(fits.error().text + "; nothing was loaded");
+  }
+
+  result<void> expect(const record& x, repeated_keys& repeats) {
+    const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
+    auto key = as_incoming(x);
+    return bucket == nullptr || repeats.has_seen(bucket->name, key) ? result<void>{} : room_.expect(bucket->name, key);
   }
 
   bool load_part(uint64_t number, record& x, const bucket_facts& bucket) {
@@ -166,6 +199,18 @@ private:
       return false;
     }
     const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
+    if (x.part && x.part->cancelled)
+      return load_part(number, x, *bucket);
+    auto key = as_incoming(x);
+    if (key.begins() && !(collections_.break_off() && nodes_.select(bucket->name)))
+      return false;
+    auto fits = has_expired ? true : room_.admits(bucket->name, key);
+    if (!fits)
+      refusal_ = fits.error().text;
+    if (!fits || !*fits) {
+      skip_max_ = std::min(skip_max_, done_);
+      return fits && collections_.discard();
+    }
     if (x.part)
       return load_part(number, x, *bucket);
     auto answered = [this, number, has_expired](const std::vector<resp_reply>& replies) {
@@ -176,8 +221,9 @@ private:
       keys_ += has_expired ? 0 : 1;
     };
     // As in Redis, a SET whose expiry has passed still replaces the value of an earlier command.
-    auto commands = has_expired ? std::vector<command_words>{command_words{"DEL", x.key}} : commands_for(x, *bucket);
-    return collections_.break_off() && nodes_.select(bucket->name) && nodes_.send({std::move(commands), answered});
+    auto commands = has_expired ? std::vector<command_words>{command_words{"DEL", x.key}}
+                                : sibling_writes(nodes_, sets_for(x, *bucket));
+    return commands && nodes_.send({std::move(*commands), answered});
   }
 
   /// Prints why the load has stopped, and the command that resumes it.
@@ -187,13 +233,13 @@ private:
       collections_.discard();
     }
     progress_->clear();
-    failures_.tell();
+    tell_failures();
     failed(!refusal_.empty()          ? refusal_
            : interrupted()            ? "interrupted"
            : !reader_.error().empty() ? "cannot read " + o_.file + ": " + reader_.error()
                                       : fmt::format("gave up after {} {}: {}", reader_.unit(), done_, nodes_.why()));
     std::cerr << fmt::format("{} keys are loaded; to go on: crema load {}{} --skip {}\n", keys_, shell_word(o_.file),
-                             same_options(o_), done_);
+                             same_options(o_), std::min(done_, skip_max_));
     return exit_failure;
   }
 
@@ -201,13 +247,15 @@ private:
   const load_options& o_;
   pipeline nodes_;
   collection_writer collections_{nodes_};
+  room_check room_{nodes_, room_check::existing_keys::replaced};
   const load_input& in_;
   record_reader reader_;
   std::unique_ptr<progress> progress_;
   failures failures_;
   std::string refusal_;
   uint64_t keys_ = 0, expired_ = 0;
-  uint64_t done_; ///< Lines or commands, from the first on, that need not be loaded again.
+  uint64_t done_;                  ///< Lines or commands, from the first on, that need not be loaded again.
+  uint64_t skip_max_ = UINT64_MAX; ///< A line or command before the first key that found no room.
 };
 
 int load_file(const load_options& options) {

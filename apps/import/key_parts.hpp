@@ -1,7 +1,7 @@
 // Cuts the keys of an RDB into parts of bounded size, each with the commands that build it.
 #pragma once
 
-#include "apps/transfer/collection_part.hpp"
+#include "apps/transfer/footprint.hpp"
 #include "commands/held_time.hpp"
 #include "commands/rdb/reader.hpp"
 
@@ -27,6 +27,7 @@ struct key_part {
   uint8_t frequency = 0;   ///< Redis' LFU counter, in the last part that read_rdb() gives. 0 if the RDB has none.
 
   bool is_string() const { return content.type == "string"; }
+  incoming_key incoming() const { return {key, value, is_string() ? nullptr : &content, content.expires_at}; }
 };
 
 class source_handler {

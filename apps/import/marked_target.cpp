@@ -2,7 +2,6 @@
 
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/import/source_server.hpp"
-#include "apps/transfer/eviction_risk.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "base/error_words.hpp"
@@ -24,15 +23,12 @@ const resp_reply* first_error_in(const std::vector<resp_reply>& replies) {
   return found != replies.end() ? &*found : nullptr;
 }
 
-/// A generous estimate of what the commands add to used_memory. A sorted set stores its members twice.
 uint64_t added_bytes_of(const std::vector<command_words>& writes) {
-  constexpr uint64_t bytes_per_word = 16;
   uint64_t bytes = 0;
   for (const auto& words : writes)
     if (const auto* row = commands::data_commands().find_for(words);
         row != nullptr && row->has(commands::flag::denyoom))
-      for (const auto& word : words)
-        bytes += bytes_per_word + (row->group == "string" ? 1 : 2) * word.size();
+      bytes += most_added_by(words);
   return bytes;
 }
 
@@ -45,9 +41,6 @@ result<void> marked_target::open() {
   auto status = node ? cli::ask(*node, {"KV.STATUS"}, why) : std::nullopt;
   if (!status)
     return fail(why);
-  for (const auto& x : config::list_in(status->tree, "buckets"))
-    if (x.value("maxmemory", uint64_t{0}) != 0 && config::text_in(x, "maxmemory_policy") != "noeviction")
-      evicting_buckets_.insert(config::text_in(x, "name"));
   for (const auto& x : config::list_in(status->tree, "members"))
     if (auto version = config::number_in(x, "message_version"); version != 0 && version < first_with_transactions)
       crosses_partitions_ = false;
@@ -58,6 +51,7 @@ result<void> marked_target::open() {
   collections_.emplace(nodes_.emplace(addresses, std::chrono::seconds{options_.patience_s}, options_.rate));
   if (!nodes_->open())
     return fail(nodes_->why());
+  CREMA_CHECK(room_.emplace(*nodes_, room_check::existing_keys::replaced).open());
   auto time = node->call({"TIME"}); // A user who may not ask for it has to rely on the local clock.
   if (time && time->elements.size() == 2)
     clock_offset_ms_ = protocol::to_integer(time->elements[0].text).value_or(0) * 1000 +
@@ -69,6 +63,15 @@ result<void> marked_target::open() {
 const bucket_facts* marked_target::bucket_with_db(uint64_t db) const {
   auto found = std::find_if(buckets().begin(), buckets().end(), [db](const auto& x) { return x.db == db; });
   return found != buckets().end() ? &*found : nullptr;
+}
+
+/// A live import can get several snapshots, so each forecast begins with the present sizes.
+result<void> marked_target::check_room_for(const std::map<std::string, const data_volume*>& keys, bool flushes) {
+  using existing = room_check::existing_keys;
+  CREMA_CHECK(room_.emplace(*nodes_, flushes ? existing::removed : existing::replaced).open());
+  for (const auto& [bucket, volume] : keys)
+    room_->expect(bucket, *volume);
+  return room_->verdict();
 }
 
 uint64_t marked_target::now_ms() const { return ms_since_1970() + static_cast<uint64_t>(clock_offset_ms_); }
@@ -158,6 +161,7 @@ result<void> marked_target::write_collection(const bucket_facts& bucket, key_par
     if (!outcome)
       failures_.push_back("key " + config::quoted(key) + " was refused: " + outcome.error().text);
   };
+  CREMA_CHECK(check_room(bucket, footprint_of(part.incoming()).most));
   if (!collections_->write(bucket.name, part.key, std::move(part.content), report))
     return failures_.empty() ? lost() : fail(lost().value().why, failures_.back());
   return {};
@@ -181,24 +185,18 @@ result<void> marked_target::write_one_by_one(const bucket_facts& bucket, std::ve
 
 /// An import stops before it causes an eviction. The next write to an evicted key would leave a part of a collection,
 /// or a wrong counter.
-result<void> marked_target::check_budget(const bucket_facts& bucket, const std::vector<command_words>& commands) {
-  auto added = evicting_buckets_.count(bucket.name) > 0 ? added_bytes_of(commands) : 0;
-  if (added == 0)
-    return {};
-  CREMA_TRY(auto told, ask(&bucket, {command_words{"INFO", "memory"}}));
-  if (const eviction_risk risk{told[0].text}; risk.may_evict(added))
-    return fail("bucket " + bucket.name +
-                " is about to evict keys, which could leave wrong values: send `CONFIG SET maxmemory 0` to db " +
-                std::to_string(bucket.db) + ", repeat this command, and set maxmemory back to " +
-                std::to_string(risk.budget) + " when the import has finished");
-  return {};
+result<void> marked_target::check_room(const bucket_facts& bucket, uint64_t bytes) {
+  CREMA_CHECK(nodes_in(bucket));
+  auto checked = room_->require(bucket.name, bytes);
+  return checked || checked.error().why != errc::shutting_down ? checked : lost();
 }
 
 result<void> marked_target::begin(const bucket_facts& bucket, std::vector<command_words> commands, std::string marker) {
   auto marking = marker.empty() ? command_words{"DEL", marker_key} : command_words{"SET", marker_key, marker};
+  if (auto added = room_->evicts(bucket.name) ? added_bytes_of(commands) : 0; added > 0)
+    CREMA_CHECK(check_room(bucket, added + most_added_by(marking)));
   if (!has_transactions(bucket))
     return write_one_by_one(bucket, std::move(commands), std::move(marking));
-  CREMA_CHECK(check_budget(bucket, commands));
   if (!nodes_->pace(commands.size()))
     return lost();
   commands.insert(commands.begin(), command_words{"MULTI"});

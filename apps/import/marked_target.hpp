@@ -9,6 +9,7 @@
 #include "apps/import/key_parts.hpp"
 #include "apps/transfer/collection_writer.hpp"
 #include "apps/transfer/options.hpp"
+#include "apps/transfer/room_check.hpp"
 
 #include <map>
 #include <set>
@@ -25,6 +26,8 @@ public:
   const std::vector<bucket_facts>& buckets() const { return nodes_->buckets(); }
   const bucket_facts* find_bucket(const std::string& name) const { return nodes_->find_bucket(name); }
   const bucket_facts* bucket_with_db(uint64_t db) const;
+  /// Fails if a snapshot cannot fit. @param keys by the name of the bucket. @param flushes no other keys stay in them.
+  result<void> check_room_for(const std::map<std::string, const data_volume*>& keys, bool flushes);
   uint64_t now_ms() const;
   bool has_transactions(const bucket_facts& bucket) const {
     return bucket.strong && (bucket.one_partition || crosses_partitions_);
@@ -68,7 +71,7 @@ private:
     bool has_run = false;
   };
 
-  result<void> check_budget(const bucket_facts& bucket, const std::vector<command_words>& commands);
+  result<void> check_room(const bucket_facts& bucket, uint64_t bytes);
   result<void> attempt();
   result<void> await_transaction();
   result<void> write_one_by_one(const bucket_facts& bucket, std::vector<command_words> commands, command_words marking);
@@ -77,10 +80,10 @@ private:
   const transfer_options& options_;
   std::optional<pipeline> nodes_;
   std::optional<collection_writer> collections_;
+  std::optional<room_check> room_;
   int64_t clock_offset_ms_ = 0;
   bool crosses_partitions_ = true;
   std::map<uint64_t, std::string> markers_; ///< By db.
-  std::set<std::string> evicting_buckets_;
   std::optional<transaction> open_;
   std::vector<std::string> failures_;
 };

@@ -4,6 +4,7 @@
 #include "apps/import/source_files.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/counted_noun.hpp"
 #include "base/whole_number.hpp"
 #include "commands/function_library.hpp"
@@ -84,6 +85,8 @@ std::map<uint64_t, uint64_t> survey::final_dbs() const {
 
 result<void> survey::on_part(key_part&& part) {
   heats_[part.heat] += part.content.last ? 1 : 0;
+  if (auto key = part.incoming(); !part.content.cancelled && !key.has_expired(ms_since_1970()))
+    dbs_[part.db].volume.add(key);
   if (part.content.last && !part.content.cancelled) {
     auto& x = dbs_[part.db];
     ++x.keys;
@@ -214,6 +217,11 @@ result<void> survey::prepare(batch_writer& writer, findings& left_out, bool is_l
   for (auto [bucket, db] : routes)
     CREMA_CHECK(writer.check_claim(*bucket, db));
   CREMA_CHECK(check_libraries(writer));
+  std::map<std::string, const data_volume*> volumes;
+  for (auto [bucket, db] : routes)
+    volumes[bucket->name] = &dbs_.at(db).volume;
+  if (auto fits = writer.target().check_room_for(volumes, !options.merge); !fits)
+    return fail(fits.error().text + "; nothing was written");
   for (auto [bucket, db] : routes)
     CREMA_CHECK(writer.claim(*bucket, db));
   return {};

@@ -52,6 +52,7 @@ private:
     std::optional<uint64_t> first_db; ///< Set if SWAPDB has named the db.
     uint64_t keys = 0, writes = 0, collections = 0;
     std::string first_collection;
+    data_volume volume; ///< The keys of the snapshot that have not expired.
     flaw_list flaws;
     flaw_list strong_only; ///< The collections that a crdt bucket cannot hold.
   };

@@ -18,6 +18,9 @@ public:
       shown_.push_back(std::move(why));
   }
 
+  /// The first hundred.
+  const std::vector<std::string>& shown() const { return shown_; }
+
   /// @returns the exit code.
   int tell() const {
     for (const auto& why : shown_)

@@ -1,0 +1,24 @@
+// The command line of `crema restore`.
+#pragma once
+
+#include "apps/transfer/options.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace crema::cli {
+
+struct restore_options : transfer_options {
+  std::string directory;
+  uint64_t at = 0; ///< 0: the newest.
+  std::string into;
+  bool overwrite = false, dry_run = false;
+  bool missing = false, writers_stopped = false;
+  bool exact = false, yes = false;
+  bool json = false;
+  uint64_t skip = 0;
+
+  bool replaces() const { return overwrite || exact; }
+};
+
+} // namespace crema::cli
