@@ -18,7 +18,7 @@ public:
       shown_.push_back(std::move(why));
   }
 
-  /// The first ones.
+  /// The first hundred.
   const std::vector<std::string>& shown() const { return shown_; }
 
   /// @returns the exit code.
