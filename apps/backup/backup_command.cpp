@@ -3,6 +3,7 @@
 #include "apps/backup/backup_report.hpp"
 #include "apps/backup/backup_run.hpp"
 #include "apps/backup/damage_check.hpp"
+#include "apps/backup/outcome_report.hpp"
 #include "apps/backup/thinning.hpp"
 #include "apps/commands.hpp"
 #include "apps/transfer/interrupt.hpp"
@@ -30,7 +31,13 @@ int make_backup(const backup_options& options) {
     else
       summary.errors.add("the backup is saved, but older ones were not removed: " + spared.error().text);
   }
-  return report_run(options, summary);
+  auto code = report_run(options, summary);
+  report_outcome(options.nodes,
+                 !summary.point.complete      ? backup_outcome::failed
+                 : summary.point.is_partial() ? backup_outcome::incomplete
+                                              : backup_outcome::complete,
+                 options.late_after_s);
+  return code;
 }
 
 int backup(const backup_options& options) {
@@ -62,6 +69,7 @@ void add_backup_command(CLI::App& app, action& chosen) {
       ->allow_extra_args(false)
       ->delimiter(',');
   command->add_flag("--full", options->full, "Read and store all keys, and build on no earlier backup");
+  add_late_after_option(*command, options->late_after_s);
   command->add_flag("--json", options->json, "Print the result as JSON");
   command->add_flag("--list", options->list, "Show what backups there are, and do nothing else");
   command->add_flag("--check", options->check, "Only verify the backup's checksums");

@@ -55,6 +55,8 @@ void tell_result(const backup_summary& summary) {
   std::cout << fmt::format("backup {} is {}: {} keys, of which {} are new or changed, and {} gone{}; {} written\n",
                            x.number, harmless(state_of(x)), x.keys(), summary.changed, summary.gone, since,
                            protocol::bytes_in_words(x.bytes()));
+  for (const auto& note : notes_of(x))
+    std::cout << harmless(note) << "\n";
   for (auto number : summary.spared)
     std::cout << fmt::format("backup {} is kept, because the newer ones may lack something that it has\n", number);
 }
@@ -83,9 +85,9 @@ int report_run(const backup_options& options, const backup_summary& summary) {
   if (point.number != 0 && !point.complete)
     tell_how_to_go_on(options, summary);
   if (point.complete && point.is_partial())
-    code = failed(fmt::format("backup {} is partial, and has what could be read", point.number));
-  for (const auto& mark : point.complete ? marks_of(point) : std::vector<std::string>{})
-    std::cerr << "warning: " << harmless(mark) << "\n";
+    code = failed(fmt::format("backup {} lacks what could not be read, and is marked as partial", point.number));
+  for (const auto& warning : point.complete ? warnings_of(point) : std::vector<std::string>{})
+    std::cerr << "warning: " << harmless(warning) << "\n";
   if (options.json && point.number == 0) {
     print_json({{"state", "failed"}}, summary.errors);
   } else if (options.json) {

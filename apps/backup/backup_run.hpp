@@ -21,6 +21,7 @@ struct backup_options : transfer_options {
   std::string directory;
   uint32_t keep = 0;                ///< So many backups; 0: all.
   std::vector<std::string> buckets; ///< Names or dbs; empty: all.
+  std::optional<uint64_t> late_after_s;
   bool full = false, list = false, check = false, json = false;
 };
 

@@ -73,6 +73,22 @@ saved_bucket bucket_in(const json& tree) {
   return x;
 }
 
+coverage_report coverage_of_buckets(const backup_point& x, const std::string& only) {
+  coverage_report report;
+  for (const auto& b : x.buckets) {
+    auto covered = b.covered;
+    if (b.missing > 0)
+      covered.gap += (covered.gap.empty() ? "" : "; ") + std::to_string(b.missing) + " keys could not be read";
+    if (only.empty() || b.is_called(only))
+      report.add(b.name(), covered);
+  }
+  return report;
+}
+
+void append_to(std::vector<std::string>& texts, const std::vector<std::string>& more) {
+  texts.insert(texts.end(), more.begin(), more.end());
+}
+
 } // namespace
 
 std::string saved_bucket::name() const { return text_in(settings, "name"); }
@@ -113,24 +129,27 @@ bool backup_point::is_partial() const {
 }
 
 std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket) {
-  coverage_report report;
-  for (const auto& b : x.buckets) {
-    auto covered = b.covered;
-    if (b.missing > 0)
-      covered.gap += (covered.gap.empty() ? "" : "; ") + std::to_string(b.missing) + " keys could not be read";
-    if (bucket.empty() || b.is_called(bucket))
-      report.add(b.name(), covered);
-  }
-  auto marks = report.gaps();
-  auto add = [&marks](const std::vector<std::string>& more) { marks.insert(marks.end(), more.begin(), more.end()); };
-  if (bucket.empty())
-    add(x.gaps);
-  add(report.warnings());
-  if (bucket.empty())
-    add(x.refused);
-  if (bucket.empty() && !x.left_out.empty())
-    marks.push_back("--bucket has left out " + joined(x.left_out));
+  auto marks = warnings_of(x, bucket);
+  append_to(marks, notes_of(x, bucket));
   return marks;
+}
+
+std::vector<std::string> warnings_of(const backup_point& x, const std::string& bucket) {
+  auto report = coverage_of_buckets(x, bucket);
+  auto warnings = report.gaps();
+  append_to(warnings, report.warnings());
+  if (bucket.empty()) {
+    append_to(warnings, x.gaps);
+    append_to(warnings, x.refused);
+  }
+  return warnings;
+}
+
+std::vector<std::string> notes_of(const backup_point& x, const std::string& bucket) {
+  auto notes = coverage_of_buckets(x, bucket).notes();
+  if (bucket.empty() && !x.left_out.empty())
+    notes.push_back("--bucket has left out " + joined(x.left_out));
+  return notes;
 }
 
 std::string state_of(const backup_point& x) {

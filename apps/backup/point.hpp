@@ -67,9 +67,13 @@ struct backup_point {
   uint64_t bytes() const; ///< Of its own files.
 };
 
-/// What a backup may lack, in sentences: first the causes of is_partial(), then the warnings.
+/// What a backup may lack, in sentences: the warnings, and then the notes.
 /// @param bucket a name or db: only what concerns this one.
 std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket = "");
+/// The causes of is_partial(), the members whose last writes may be missing, and the settings that were refused.
+std::vector<std::string> warnings_of(const backup_point& x, const std::string& bucket = "");
+/// The buckets that were not chosen, and the members without which every write quorum was met.
+std::vector<std::string> notes_of(const backup_point& x, const std::string& bucket = "");
 /// "complete", "complete except for the last writes of n3", "partial" or "interrupted".
 std::string state_of(const backup_point& x);
 

@@ -179,6 +179,8 @@ private:
   void tell_coverage() {
     for (const auto& line : left_out_)
       std::cerr << line << "\n";
+    for (const auto& line : o_.quiet ? std::vector<std::string>{} : coverage_.notes())
+      std::cerr << harmless(line) << "\n";
     for (const auto& line : coverage_.warnings())
       std::cerr << "warning: " << harmless(line) << "\n";
     for (const auto& line : coverage_.gaps())

@@ -3,6 +3,7 @@
 
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace crema::cli {
@@ -24,14 +25,15 @@ class coverage_report {
 public:
   void add(const std::string& bucket, const coverage& x);
   std::vector<std::string> gaps() const { return in_words(gaps_); }
-  /// The sentences about members that were not read.
+  /// These two name the members that were not read: where they can make a write quorum, and where they cannot.
   std::vector<std::string> warnings() const { return in_words(warnings_); }
+  std::vector<std::string> notes() const { return in_words(notes_); }
 
 private:
   using findings = std::vector<std::pair<std::string, std::vector<std::string>>>; // Each with its buckets.
   static std::vector<std::string> in_words(const findings& all);
 
-  findings gaps_, warnings_;
+  findings gaps_, warnings_, notes_;
 };
 
 } // namespace crema::cli

@@ -22,12 +22,15 @@ class ShortReplicas(DumpCase):
         self.assertEqual(self.lose_objects(nodes[0], 0, 3), KEYS // 3)
         return cluster, nodes
 
-    def test_a_backup_of_the_only_replica_fails(self):
+    def test_a_backup_or_dump_of_the_only_replica_fails(self):
         cluster, (node,) = self.with_short_primary(1)
         cluster.start()
         answers(node, KEYS, "DBSIZE")
         _, error = self.crema(cluster, "backup", cluster.directory / "saved", code=1)
         self.assertIn("it lists 2000 of the 3000 keys", error)
+        lines, error = self.crema(cluster, "dump", code=1)
+        self.assertIn("it lists 2000 of the 3000 keys", error)
+        self.assertEqual(len(self.keys_in(lines)), 2000)
         self.assertEqual(node.ask("SET", "k", "v"), "OK")
 
     def test_a_new_disk_and_a_backup_get_all_keys(self):

@@ -1,0 +1,279 @@
+"""If `crema backup` or `crema dump` exits with 0, its result has every acknowledged write, or names the nodes whose writes it may lack."""
+
+import json
+import os
+import pty
+import subprocess
+
+from harness import BINARY, SLOWNESS, ClusterCase, wait_until
+from network import Network
+
+SETTLES = 30 * SLOWNESS
+LEADERLESS = [
+    {"name": "default", "db": 0},
+    {"name": "feed", "db": 1, "mode": "causal"},
+    {"name": "one", "db": 2, "r": 1, "w": 1, "conflict": "siblings"},
+    {"name": "sets", "db": 3, "mode": "causal", "conflict": "crdt"},
+]
+
+
+def named(prefix, count=40):
+    return {f"{prefix}{i}" for i in range(count)}
+
+
+class CoverageCase(ClusterCase):
+    TIMEOUT = 240
+
+    def run_tool(self, nodes, *words, environment=None):
+        addresses = ",".join(f"{node.host}:{node.port}" for node in nodes)
+        return subprocess.run([BINARY, *map(str, words), "--address", addresses], cwd=nodes[0].cluster.directory, capture_output=True,
+                              text=True, errors="replace", timeout=150 * SLOWNESS, check=False, env={**os.environ, **(environment or {})})
+
+    def tool(self, nodes, *words, code=0, environment=None):
+        done = self.run_tool(nodes, *words, environment=environment)
+        self.assertEqual(done.returncode, code, done.stdout[-1000:] + done.stderr)
+        return done
+
+    def backup(self, nodes, *words, **options):
+        return json.loads(self.tool(nodes, "backup", "saved", "--json", *words, **options).stdout)
+
+    def listed(self, node):
+        return json.loads(self.tool([node], "backup", "saved", "--list", "--json").stdout)["backups"]
+
+    def dumped(self, nodes, *words, code=0):
+        """-> the keys by bucket, and the standard error."""
+        done = self.tool(nodes, "dump", *words, code=code)
+        keys = {}
+        for line in map(json.loads, done.stdout.splitlines()):
+            keys.setdefault(line["bucket"], set()).add(line["key"])
+        return keys, done.stderr
+
+    def put(self, node, db, keys):
+        with node.client(db=db) as client:
+            wait_until(lambda: set(client.pipeline([("SET", key, "v") for key in keys])) == {"OK"}, SETTLES, f"db {db} takes writes")
+
+    def restored(self, node, bucket, *words):
+        """-> the keys of a bucket of the backup, restored beside it."""
+        self.copies = getattr(self, "copies", 0) + 1
+        copy = f"copy{self.copies}"
+        self.tool([node], "restore", "saved", "--bucket", bucket, "--into", copy, *words)
+        keys = self.dumped([node], "--bucket", copy)[0].get(copy, set())
+        self.assertEqual(node.ctl("bucket", "drop", copy, "--yes").returncode, 0)
+        return keys
+
+    def level(self, node):
+        self.assertEqual(node.ctl("sync-point").returncode, 0)
+
+
+class StaleNodes(CoverageCase):
+    def test_a_node_that_is_cut_off_and_returns(self):
+        network = Network(self, 3)
+        cluster = self.cluster(network=network, buckets=LEADERLESS, partitions=8)
+        near, far = cluster["n1"], cluster["n3"]
+        for bucket in LEADERLESS:
+            self.put(near, bucket["db"], named("old"))
+        self.level(near)
+        self.assertEqual(self.backup([far])["marks"], [])
+        network.cut(2)
+        cluster.wait_down("n3", SETTLES, by=[near, cluster["n2"]])
+        wait_until(lambda: list(far.members().values()).count("up") == 1, SETTLES, "n3 is alone")
+        large = [f"member-{i:040}" for i in range(3000)]
+        for bucket in LEADERLESS:
+            self.put(near, bucket["db"], named("new"))
+            self.assertEqual(near.ask("DEL", "old0", db=bucket["db"]), 1)
+            if bucket["db"] > 0:
+                self.put(far, bucket["db"], named("far"))
+        self.assertEqual(near.ask("SADD", "large", *large, db=3), len(large))
+
+        # The tools leave the node for one that reaches a majority.
+        told = self.backup([far, near], "--keep", 1)
+        self.assertEqual((told["state"], told["missing_nodes"], told["keys"]), ("complete", ["n3"], 4 * 79 + 1))
+        self.assertEqual([b["may_lack_keys"] for b in told["buckets"]], [False, True, True, True])
+        keys, errors = self.dumped([far, near], "--quiet")
+        self.assertEqual(keys["feed"], named("old") - {"old0"} | named("new"))
+        self.assertIn("buckets feed, one, sets: the last writes of n3", errors)
+
+        told = self.backup([far], "--timeout", 1, "--keep", 1, code=1)
+        self.assertEqual((told["state"], told["gone"]), ("partial", 0))
+        keys, errors = self.dumped([far], "--timeout", 1, code=1)
+        self.assertEqual(keys["feed"], named("old") | named("far"))
+        self.assertIn("only 1 of 3 members can be reached", errors)
+        table = self.tool([far], "backup", "saved", "--list").stdout
+        self.assertRegex(table, r"(?s)\n *1 .* complete\n *2 .* complete except for the last writes of n3\n *3 .* partial\n")
+        self.assertIn("backup 3: buckets default, feed, one, sets: keys may be missing", table)
+
+        network.heal()
+        told = self.backup([far], "--keep", 2)
+        for bucket in LEADERLESS:
+            expected = named("old") - {"old0"} | named("new") | ({"large"} if bucket["db"] == 3 else set())
+            if bucket["db"] > 0 and not told["missing_nodes"]:
+                expected |= named("far")
+            self.assertLessEqual(expected, found := self.restored(near, bucket["name"]), bucket["name"])
+            self.assertNotIn("old0", found)
+        self.assertLessEqual(named("new") | named("far"), self.restored(near, "feed", "--at", 3))
+
+    def test_writes_that_only_fallbacks_and_one_owner_have(self):
+        buckets = [{"name": "default", "db": 0, "n": 2, "r": 1, "w": 1}, {"name": "strict", "db": 1, "sloppy": False}]
+        cluster = self.cluster(4, buckets=buckets, partitions=8, sync={"interval_ms": 2000})
+        self.put(cluster["n3"], 1, named("old"))
+        for name in ("n1", "n2"):
+            cluster[name].kill()
+            cluster.wait_down(name, SETTLES)
+        self.put(cluster["n3"], 0, named("hinted", 200))
+        self.assertGreater(sum(cluster[name].status()["counters"]["hint_vnodes"] for name in ("n3", "n4")), 0)
+        with cluster["n4"].client(db=1) as client:
+            client.pipeline([("KV.PUT", key, "v", "W", "one") for key in named("weak")])
+            weak = {key for key in named("weak") if client.call("KV.GET", key, "R", "one")[1] == [b"v"]}
+        self.assertTrue(weak)
+        for name in ("n1", "n2"):
+            cluster[name].start()
+        cluster.wait_ready()
+        told = self.backup([cluster["n1"]])
+        self.assertEqual(([b["keys"] for b in told["buckets"]], told["marks"]), ([200, 40 + len(weak)], []))
+
+    def test_local_quorums_need_the_other_site(self):
+        bucket = {"name": "default", "db": 0, "n_per_zone": 2, "r": "local", "w": "local", "sloppy": False}
+        cluster = self.cluster(4, buckets=[bucket], each=[{"zone": zone} for zone in "aabb"], partitions=8)
+        self.put(cluster["n1"], 0, named("k"))
+        cluster["n1"].kill()
+        cluster.wait_down("n1", SETTLES)
+        told = self.backup([cluster["n3"]])
+        self.assertEqual((told["keys"], told["missing_nodes"]), (40, []))
+        cluster["n2"].kill()
+        cluster.wait_down("n2", SETTLES)
+        self.assertIn("only 2 of 4 members", self.backup([cluster["n3"]], "--timeout", 1, code=1)["marks"][0])
+
+    def test_a_user_without_the_right_to_read_all_owners_needs_a_sync_point(self):
+        cluster = self.cluster(buckets=LEADERLESS[:2], partitions=8)
+        node = cluster["n1"]
+        for db in (0, 1):
+            self.put(node, db, named("k"))
+        login = {"CREMA_USER": "saver", "CREMA_PASSWORD": "secret"}
+        for refused in (["+kv.readfrom", "-kv.scan"], ["+kv.scan", "-kv.readfrom"]):
+            self.assertEqual(node.ask("ACL", "SETUSER", "saver", "on", ">secret", "~*", "+@all", *refused), "OK")
+            self.assertEqual(self.backup([node], "--full", environment=login)["keys"], 80)
+        self.assertEqual(node.ask("ACL", "SETUSER", "saver", "-kv.syncpoint"), "OK")
+        told = self.backup([node], "--full", code=1, environment=login)
+        self.assertEqual([(b["keys"], b["may_lack_keys"]) for b in told["buckets"]], [(40, False), (40, True)])
+        self.assertIn("KV.READFROM", told["marks"][0])
+
+    def test_the_commands_name_their_sources_and_take_no_other(self):
+        cluster = self.cluster(buckets=[*LEADERLESS[:2], {"name": "shop", "db": 2, "mode": "strong"}], partitions=8)
+        self.put(cluster["n1"], 1, ["k"])
+        self.level(cluster["n1"])
+        cluster["n3"].kill()
+        cluster.wait_down("n3", SETTLES)
+        for db, coverage in ((0, b"quorums"), (1, b"majority")):
+            cursor, keys, left_out, rows = cluster["n1"].ask("KV.SCAN", 0, "COUNT", 100, db=db)
+            self.assertEqual((cursor, keys, left_out), (b"0", [b"k"] * db, []))
+            self.assertEqual([(row[0], row[1], sorted(row[2]), row[3]) for row in rows],
+                             [(partition, coverage, [b"n1", b"n2"], [b"n3"]) for partition in range(8)])
+        with cluster["n1"].client(db=1) as client:
+            for owners, error in ((["n1", "n3"], "n3 down"), (["n1", "n7"], "does not own"), (["n2"], None), ([], None)):
+                self.assertEqual(client.call("KV.READFROM", *owners), "OK")
+                reply = client.call("GET", "k")
+                self.assert_error(reply, "NOQUORUM", error) if error else self.assertEqual(reply, b"v")
+            self.assert_error(client.call("KV.SCAN", 0, "TYPE", "string"), "ERR", "syntax")
+        self.assert_error(cluster["n1"].ask("KV.SCAN", 0, db=2), "ERR")
+
+
+class LostBuckets(CoverageCase):
+    def test_the_other_buckets_and_partitions_are_saved(self):
+        buckets = [{"name": "default", "db": 0, "n": 1, "r": 1, "w": 1}, {"name": "cache", "db": 1, "mode": "strong", "n": 1},
+                   {"name": "jobs", "db": 2, "mode": "strong", "transactions": "bucket", "n": 1}, {"name": "orders", "db": 3, "mode": "strong"}]
+        cluster = self.cluster(buckets=buckets, partitions=8)
+        for bucket in buckets:
+            self.put(cluster["n1"], bucket["db"], named("old"))
+        self.backup([cluster["n1"]])
+        for bucket in buckets:
+            self.put(cluster["n1"], bucket["db"], named("new"))
+        lost = cluster[next(b["primary"] for b in cluster["n1"].status()["buckets"] if b["name"] == "jobs")]
+        lost.kill()
+        cluster.wait_down(lost.name, SETTLES)
+        node = cluster.running()[0]
+        self.put(node, 3, named("new"))
+
+        told = self.backup([node], "--timeout", 1, code=1)
+        counts = {b["name"]: b["keys"] for b in told["buckets"]}
+        self.assertEqual([b["name"] for b in told["buckets"] if not b["may_lack_keys"]], ["orders"])
+        self.assertEqual((counts["jobs"], counts["orders"], told["gone"]), (40, 80, 0))
+        keys, errors = self.dumped([node], "--timeout", 1, code=1)
+        self.assertEqual(keys["orders"], named("old") | named("new"))
+        for name in ("default", "cache"):
+            self.assertRegex(errors, rf"bucket {name}: keys may be missing in \d of 8 partitions")
+            self.assertTrue(0 < len(keys[name]) < 80)
+        self.assertIn("bucket jobs: keys may be missing", errors)
+
+        chosen = self.backup([node], "--bucket", "3", "--keep", 1)
+        self.assertEqual((chosen["state"], chosen["changed"], chosen["marks"]), ("complete", 0, ["--bucket has left out default, cache, jobs"]))
+        self.assertIn("there is no bucket", self.backup([node], "--bucket", "orders,nonsense", code=1)["errors"][0])
+        self.assertEqual([x["backup"] for x in self.listed(node)], [1, 3], "the last whole backup stays")
+        lost.start()
+        cluster.wait_ready()
+        self.assertEqual(self.restored(node, "orders"), named("old") | named("new"))
+        self.assertEqual(self.restored(node, "cache", "--at", 1), named("old"))
+        for name in ("default", "cache"):
+            self.assertEqual(counts[name], len(named("old") | keys[name]))
+
+
+class Files(CoverageCase):
+    def setUp(self):
+        self.node = self.cluster(1, partitions=8)["n1"]
+        self.saved = self.node.cluster.directory / "saved"
+
+    def damage(self, name):
+        with open(self.saved / name, "r+b") as file:
+            file.seek(20)
+            file.write(b"XXXX")
+
+    def test_no_backup_builds_on_a_damaged_file(self):
+        self.put(self.node, 0, named("a"))
+        self.put(self.node, 1, named("a"))
+        self.backup([self.node])
+        self.damage("0001/default-1.values.zst")
+        told = self.backup([self.node])
+        self.assertEqual((told["changed"], [b["full"] for b in told["buckets"]]), (40, [True, False]))
+        self.assertEqual(self.restored(self.node, "default"), named("a"))
+        self.assertEqual(self.backup([self.node], "--full")["changed"], 80)
+        checked = json.loads(self.tool([self.node], "backup", "saved", "--check", "--json", code=1).stdout)
+        self.assertEqual([x["damage"] for x in checked["backups"]], [["0001/default-1.values.zst is damaged"], [], []])
+
+    def test_pruning_counts_only_backups_that_can_be_restored(self):
+        for prefix in "abc":
+            self.put(self.node, 0, named(prefix))
+            self.backup([self.node])
+        self.damage("0003/default-1.values.zst")
+        self.backup([self.node], "--keep", 2)
+        self.assertEqual([x["backup"] for x in self.listed(self.node)], [2, 3, 4])
+        self.assertEqual(self.restored(self.node, "default", "--at", 2), named("a") | named("b"))
+        self.backup([self.node], "--keep", 2)
+        self.assertEqual([x["backup"] for x in self.listed(self.node)], [4, 5])
+
+    def test_pruning_keeps_the_last_copy_of_each_bucket(self):
+        self.put(self.node, 1, named("a"))
+        self.backup([self.node], "--bucket", "carts")
+        self.put(self.node, 1, named("b"))
+        self.backup([self.node], "--bucket", "carts")
+        for _ in range(2):
+            told = self.tool([self.node], "backup", "saved", "--bucket", "default", "--keep", 1).stdout
+        self.assertIn("backup 2 is kept", told)
+        self.assertEqual([x["backup"] for x in self.listed(self.node)], [2, 4])
+        self.assertEqual(self.restored(self.node, "carts", "--at", 2), named("a") | named("b"))
+
+    def test_a_rule_that_is_not_utf8_comes_back(self):
+        self.assertEqual(self.node.ask("ACL", "SETUSER", "app", "on", ">secret", b"~\xac\xed*", "+@read"), "OK")
+        rules = self.node.ask("ACL", "LIST")
+        self.backup([self.node])
+        self.assertEqual(self.node.ask("ACL", "DELUSER", "app"), 1)
+        self.tool([self.node], "restore", "saved")
+        self.assertEqual(self.node.ask("ACL", "LIST"), rules)
+
+    def test_a_terminal_shows_the_progress(self):
+        self.put(self.node, 0, named("a", 2000))
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        subprocess.run([BINARY, "backup", self.saved, "--rate", "3000", "--address", f"{self.node.host}:{self.node.port}"],
+                       stdout=subprocess.DEVNULL, stderr=theirs, timeout=SETTLES, check=True)
+        os.set_blocking(ours, False)
+        self.assertRegex(os.read(ours, 1 << 16), rb"\r\x1b\[K.*\d+ keys, ")
