@@ -31,11 +31,11 @@ public:
       voters_up_ += m.votes() && nodes[m.id].usable ? 1 : 0;
       if (nodes.reachable(m.id) && (is_owner(m.id) || !nodes[m.id].relayed)) // Relays pass on no clocks.
         up.push_back(m.id);
-      else if (is_owner(m.id) || sloppy_ || m.is_vacated())
+      else if (counts_for_quorums(m.id))
         unread_[m.id] = !nodes[m.id].usable ? "down" : nodes[m.id].overloaded() ? "overloaded" : "not linked";
     }
     for (auto node : up)
-      if (nodes[node].is_late && node != nodes.self() && unread_.size() + 1 < w_)
+      if (nodes[node].is_late && node != nodes.self() && counts_for_quorums(node) && unread_.size() + 1 < w_)
         unread_[node] = "slow";
     ++awaited_;
     for (auto node : up)
@@ -46,6 +46,11 @@ public:
 
 private:
   bool is_owner(node_id node) const { return std::find(owners_.begin(), owners_.end(), node) != owners_.end(); }
+
+  /// True if the member may be one of the W that have acknowledged a write.
+  bool counts_for_quorums(node_id node) const {
+    return is_owner(node) || sloppy_ || port_.nodes().ring().is_vacated(node);
+  }
 
   void ask_for_hints(node_id node) {
     ++awaited_;
@@ -78,7 +83,8 @@ private:
 
   void note_refusal(node_id node, const failure& x) {
     has_old_ring_ = has_old_ring_ || x.why == errc::stale_epoch;
-    unread_[node] = x.why == errc::incomplete ? "incomplete" : "silent";
+    if (counts_for_quorums(node))
+      unread_[node] = x.why == errc::incomplete ? "incomplete" : "silent";
   }
 
   void take_page(node_id node, const scrub_found& found) {

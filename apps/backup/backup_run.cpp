@@ -53,6 +53,8 @@ void backup_run::run() {
   }
   if (const auto* before = archive_.find(point_.number - 1); before != nullptr && !before->complete && !o_.full)
     summary_.continues = before->number;
+  save_users(); // Now, because a later failure may lead to a node that does not know the newest ones.
+  save_settings();
   std::vector<bucket_facts> chosen;
   for (const auto& b : point_.buckets)
     chosen.push_back(*nodes_.find_bucket(b.name()));
@@ -60,8 +62,6 @@ void backup_run::run() {
   for (size_t i = 0; i < point_.buckets.size(); ++i)
     if (!save_bucket(i))
       return stop();
-  save_users();
-  save_settings();
   point_.complete = !interrupted();
   if (!point_.complete || !save_point())
     return stop();

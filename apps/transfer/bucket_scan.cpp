@@ -99,11 +99,33 @@ result<resp_reply> bucket_scan::list(const std::string& cursor) {
   if (fields.size() < (asks_all_owners_ ? 4 : 2) ||
       (asks_all_owners_ && !std::all_of(fields[3].elements.begin(), fields[3].elements.end(), is_row)))
     return fail("the reply to SCAN cannot be read");
+  if (asks_all_owners_ && is_worth_repeating(fields[3].elements)) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{250});
+    return list(cursor);
+  }
   if (fields.size() > 2)
     take_left_out(fields[2].elements);
   if (asks_all_owners_)
     take_sources(fields[3].elements);
   return std::move(*page);
+}
+
+/// An owner is incomplete for a moment after a crash, and for long during a refill.
+bool bucket_scan::is_worth_repeating(const std::vector<resp_reply>& rows) {
+  constexpr std::chrono::milliseconds wait_max{5000};
+  auto now = std::chrono::steady_clock::now();
+  auto is_awaited = [&](const resp_reply& member) {
+    auto [until, is_new] = awaited_until_.emplace(member.text, now);
+    if (auto status = is_new ? nodes_.ask_status() : std::nullopt)
+      if (auto down = members_down(*status); std::find(down.begin(), down.end(), member.text) == down.end())
+        until->second += std::min(wait_max, nodes_.patience());
+    return now < until->second;
+  };
+  return std::any_of(rows.begin(), rows.end(), [&](const resp_reply& row) {
+    const auto& unread = row.elements[3].elements;
+    return has_coverage(row, protocol::write_coverage::majority) &&
+           std::any_of(unread.begin(), unread.end(), is_awaited);
+  });
 }
 
 void bucket_scan::take_left_out(const std::vector<resp_reply>& rows) {

@@ -12,6 +12,7 @@
 #include "apps/transfer/pipeline.hpp"
 #include "base/result.hpp"
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <string>
@@ -62,6 +63,8 @@ private:
   /// @returns [cursor, keys, ...].
   result<resp_reply> list(const std::string& cursor);
   command_words scan_command(const std::string& cursor) const;
+  /// True if the page lacks the writes of a member that is up, and that may soon be read.
+  bool is_worth_repeating(const std::vector<resp_reply>& rows);
   void take_left_out(const std::vector<resp_reply>& rows);
   void take_sources(const std::vector<resp_reply>& rows);
   result<void> give_up_all_owners();
@@ -79,6 +82,7 @@ private:
   bool asks_all_owners_;
   bool accepts_gaps_ = false;
   std::map<uint32_t, command_words> sources_; // The KV.READFROM of each partition of the page.
+  std::map<std::string, std::chrono::steady_clock::time_point> awaited_until_; // By unread member.
   coverage covered_;
   partition_gaps gaps_;
   std::map<std::string, std::vector<uint32_t>> left_out_;

@@ -17,18 +17,11 @@ constexpr std::chrono::milliseconds between_polls{200};
 
 bool is_up(const nlohmann::json& member) { return text_in(member, "state") == "up"; }
 
-std::vector<std::string> members_down(const nlohmann::json& status) {
-  std::vector<std::string> names;
-  for (const auto& m : list_in(status, "members"))
-    if (!is_up(m))
-      names.push_back(text_in(m, "name"));
-  return names;
-}
-
-/// A node that has just started counts all others as down.
-bool may_link_soon(const nlohmann::json& status) {
-  constexpr uint64_t linking_ms = 2000;
-  return !members_down(status).empty() && number_in(status, "uptime_ms") < linking_ms;
+/// A node that has just started or returned counts members as down that are about to link.
+bool may_gain_by_waiting(const nlohmann::json& status) {
+  const auto& buckets = list_in(status, "buckets");
+  return !members_down(status).empty() &&
+         std::any_of(buckets.begin(), buckets.end(), [](const auto& b) { return text_in(b, "mode") != "strong"; });
 }
 
 bool quorums_meet(const nlohmann::json& bucket, const nlohmann::json& status) {
@@ -59,6 +52,14 @@ std::string reach_sync_point(const nlohmann::json& status, std::chrono::millisec
 
 } // namespace
 
+std::vector<std::string> members_down(const nlohmann::json& status) {
+  std::vector<std::string> names;
+  for (const auto& m : list_in(status, "members"))
+    if (!is_up(m))
+      names.push_back(text_in(m, "name"));
+  return names;
+}
+
 /// Each change needs a majority, so half of the members include one that knows of it.
 std::string why_outdated(const nlohmann::json& status) {
   size_t voters = 0, up = 0;
@@ -76,15 +77,19 @@ std::string why_outdated(const nlohmann::json& status) {
 }
 
 std::optional<nlohmann::json> current_status(pipeline& nodes) {
-  for (auto end = std::chrono::steady_clock::now() + nodes.patience();; std::this_thread::sleep_for(between_polls)) {
+  using clock = std::chrono::steady_clock;
+  constexpr std::chrono::seconds linking{2};
+  auto outdated_at = clock::now();
+  for (auto end = outdated_at + nodes.patience();; std::this_thread::sleep_for(between_polls)) {
     auto status = nodes.ask_status();
     if (!status)
       return std::nullopt;
     auto is_outdated = !why_outdated(*status).empty();
-    auto has_waited = interrupted() || std::chrono::steady_clock::now() > end;
-    if (has_waited && is_outdated)
-      nodes.shorten_patience(patience_after_gap);
-    if (has_waited || (!is_outdated && !may_link_soon(*status))) {
+    outdated_at = is_outdated ? clock::now() : outdated_at;
+    auto waits = is_outdated || (clock::now() < outdated_at + linking && may_gain_by_waiting(*status));
+    if (!waits || interrupted() || clock::now() > end) {
+      if (is_outdated)
+        nodes.shorten_patience(patience_after_gap);
       nodes.learn(*status);
       return status;
     }

@@ -14,6 +14,7 @@ constexpr std::chrono::seconds patience_after_gap{2};
 /// Waits for a node that knows the newest buckets, users and settings, and has had the time to link to the members that
 /// are up. @returns its status, or the last one when the patience ends; nothing if no node answers.
 std::optional<nlohmann::json> current_status(pipeline& nodes);
+std::vector<std::string> members_down(const nlohmann::json& status);
 /// Why the node of this status may not know the newest buckets, users and settings; empty if it does.
 std::string why_outdated(const nlohmann::json& status);
 
