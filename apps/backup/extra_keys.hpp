@@ -14,9 +14,10 @@ struct saved_key_list {
   uint64_t count = 0;
 };
 
-/// Both work on the selected bucket. A key that SCAN repeats is counted twice, but removed once.
-result<uint64_t> count_extra_keys(pipeline& nodes, const saved_key_list& saved);
+/// Both select the bucket. A key that the scan repeats is counted twice, but removed once.
+result<uint64_t> count_extra_keys(pipeline& nodes, const std::string& bucket, const saved_key_list& saved);
 /// @param removed grows with each removed key, also if the call fails later.
-result<void> remove_extra_keys(pipeline& nodes, const saved_key_list& saved, uint64_t& removed);
+result<void> remove_extra_keys(pipeline& nodes, const std::string& bucket, const saved_key_list& saved,
+                               uint64_t& removed);
 
 } // namespace crema::cli

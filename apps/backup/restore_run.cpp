@@ -33,6 +33,15 @@ const char* mode_option(const restore_options& o) {
   return o.missing ? " --missing" : o.exact ? " --exact" : o.overwrite ? " --overwrite" : "";
 }
 
+/// Passes over the backups of other buckets that `crema backup --bucket` has made.
+const backup_point* newest_for(const archive& backups, const std::string& bucket) {
+  const auto& all = backups.points();
+  auto found = std::find_if(all.rbegin(), all.rend(), [&bucket](const backup_point& x) {
+    return x.complete && (bucket.empty() || x.left_out.empty() || x.find_bucket(bucket) != nullptr);
+  });
+  return found != all.rend() ? &*found : backups.newest_complete();
+}
+
 } // namespace
 
 restore_run::restore_run(const restore_options& o, archive& backups)
@@ -45,6 +54,7 @@ int restore_run::run() {
   if (!prepare())
     return failures_.tell();
   tell_plan();
+  tell_marks();
   if (o_.dry_run)
     return exit_ok;
   has_begun_ = is_confirmed_by_operator() && announce("begins");
@@ -72,7 +82,10 @@ nlohmann::json restore_run::report() const {
                    {"buckets", nlohmann::json::array()},
                    {"errors", failures_.shown()}};
   if (point_ != nullptr)
-    x.update({{"backup", point_->number}, {"begun_ms", point_->begun_ms}, {"cluster", point_->cluster}});
+    x.update({{"backup", point_->number},
+              {"begun_ms", point_->begun_ms},
+              {"cluster", point_->cluster},
+              {"marks", marks_of(*point_, o_.bucket)}});
   for (const auto& step : plan_.steps) {
     x["buckets"].push_back({{"name", step.saved->name()},
                             {"keys", step.saved->keys},
@@ -132,7 +145,7 @@ bool restore_run::prepare() {
 }
 
 bool restore_run::choose_point() {
-  point_ = o_.at == 0 ? archive_.newest_complete() : archive_.find(o_.at);
+  point_ = o_.at == 0 ? newest_for(archive_, o_.bucket) : archive_.find(o_.at);
   auto known = archive_.complete_ones();
   const auto& damaged = archive_.damaged();
   if (auto meant = o_.at != 0 ? damaged.find(o_.at) : damaged.upper_bound(point_ != nullptr ? point_->number : 0);
@@ -200,7 +213,7 @@ bool restore_run::can_make_exact(const nlohmann::json& status) {
   for (auto& step : plan_.steps) {
     if (!step.create.is_null())
       continue;
-    if (step.saved->missing > 0)
+    if (step.saved->may_lack_keys())
       return refuse(fmt::format("backup {} may lack keys of bucket {}, which --exact would remove; nothing was changed "
                                 "(allowed: --overwrite, or --at a whole backup)",
                                 point_->number, step.saved->name()));
@@ -208,7 +221,7 @@ bool restore_run::can_make_exact(const nlohmann::json& status) {
       return refuse(fmt::format("bucket {} is not strong, so later keys could return from {}; nothing was changed "
                                 "(allowed: when all members are up, or --overwrite)",
                                 step.into, joined(absent)));
-    auto count = nodes_.select(step.into) ? count_extra_keys(nodes_, list_of(step)) : fail(nodes_.why());
+    auto count = count_extra_keys(nodes_, step.into, list_of(step));
     if (!count)
       return refuse("bucket " + step.into + ": " + count.error().text + "; nothing was changed");
     step.extra_keys = *count;
@@ -273,6 +286,20 @@ void restore_run::tell_plan() const {
   std::cout << std::flush;
 }
 
+void restore_run::tell_marks() const {
+  auto marks = marks_of(*point_, o_.bucket);
+  for (const auto& mark : marks)
+    std::cerr << fmt::format("warning: backup {} ({}): {}\n", point_->number, state_of(*point_), harmless(mark));
+  auto is_unmarked = [this](const backup_point& x) {
+    return x.complete && x.number < point_->number && (o_.bucket.empty() || x.find_bucket(o_.bucket) != nullptr) &&
+           marks_of(x, o_.bucket).empty();
+  };
+  const auto& all = archive_.points();
+  if (auto other = std::find_if(all.rbegin(), all.rend(), is_unmarked); !marks.empty() && other != all.rend())
+    std::cerr << fmt::format("the last backup before it without such a mark is --at {}, of {}\n", other->number,
+                             moment_in_words(other->begun_ms));
+}
+
 bool restore_run::is_confirmed_by_operator() {
   if (!o_.exact || o_.yes)
     return true;
@@ -323,8 +350,7 @@ bool restore_run::remove_later_keys() {
   for (const auto& step : plan_.steps) {
     if (!o_.exact || !step.create.is_null())
       continue;
-    auto done = nodes_.select(step.into) ? remove_extra_keys(nodes_, list_of(step), removed_) : fail(nodes_.why());
-    if (!done)
+    if (auto done = remove_extra_keys(nodes_, step.into, list_of(step), removed_); !done)
       return stop("bucket " + step.into + ": " + done.error().text);
   }
   if (o_.exact && !o_.quiet)

@@ -32,6 +32,7 @@ private:
   result<void> expect_keys(const restore_step& step, uint64_t& read);
   bool is_confirmed_by_operator();
   void tell_plan() const;
+  void tell_marks() const;
 
   bool announce(const std::string& state);
   bool shard_buckets();

@@ -70,6 +70,23 @@ class Shapes(BackupCase):
             self.assertEqual([self.content(node, db) for db in range(2)], saved, words)
 
 
+class Marks(BackupCase):
+    def test_a_partial_backup_is_named_as_such_and_removes_no_key(self):
+        cluster = self.cluster(buckets=buckets("spread", "other"), partitions=8)
+        node = cluster["n1"]
+        self.fill(node, 50)
+        self.crema(cluster, "backup", "saved")
+        cluster["n3"].terminate()
+        self.crema(cluster, "backup", "saved", "--timeout", 1, "--bucket", "spread", code=1)
+        cluster["n3"].start().wait_ready()
+        wait_until(lambda: node.sees("n3", "up"), 20 * SLOWNESS, "the node is back")
+        report, said = self.crema(cluster, "restore", "saved", "--bucket", "spread", "--into", "copy", "--quiet", "--json")
+        self.assertRegex(said, r"(?s)warning: backup 2 \(partial\): .*keys may be missing.*--at 1")
+        self.assertIn(json.loads(report)["marks"][0], said)
+        self.assertIn("may lack keys of bucket spread", self.crema(cluster, "restore", "saved", "--exact", "--yes", code=1)[1])
+        self.assertEqual(json.loads(self.crema(cluster, "restore", "saved", "--bucket", "other", "--json")[0])["backup"], 1)
+
+
 class Exact(BackupCase):
     def on_terminal(self, cluster, answer, *words):
         """-> the exit code, and what the terminal has shown."""
