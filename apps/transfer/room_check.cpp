@@ -50,7 +50,7 @@ void room_check::learn_bucket(const nlohmann::json& told, size_t members) {
   add_bucket(told);
   auto name = config::text_in(told, "name");
   auto& bucket = buckets_[name];
-  bucket.bytes = config::number_in(told, "bytes");
+  bucket.bytes = config::number_in(told, "keys") > 0 ? config::number_in(told, "bytes") : 0;
   if (config::number_in(told, "maxmemory") == 0)
     return;
   auto is_shared = told.contains("maxmemory_shared");
@@ -60,7 +60,8 @@ void room_check::learn_bucket(const nlohmann::json& told, size_t members) {
   x.evicts = policy != "noeviction";
   x.is_volatile = policy.rfind("volatile-", 0) == 0;
   x.lags = !is_shared && members > 1 && !bucket.one_partition;
-  x.used_at_start += bucket.bytes;
+  x.used = x.used_at_start += bucket.bytes;
+  x.since_wait = x.bytes;
   x.has_other_keys = x.used_at_start > 0;
 }
 
@@ -151,7 +152,7 @@ result<void> room_check::verdict() {
 
 result<void> room_check::check_budget(const std::string& bucket, budget& x) {
   auto growth = x.growth;
-  uint64_t used = x.used_at_start, staying = 0;
+  uint64_t staying = 0;
   for (const auto& [name, other] : buckets_) {
     if (other.limited_by != &x)
       continue;
@@ -163,49 +164,63 @@ result<void> room_check::check_budget(const std::string& bucket, budget& x) {
   auto needed = static_cast<uint64_t>(std::max(growth, x.peak));
   // A full bucket is a little above its budget. Its keys may go into an empty one, where the guard leaves out the last.
   auto limit = x.has_other_keys ? x.limit() : x.bytes + x.bytes / 20;
-  if (needed == 0 || used + needed <= limit || (existing_ == existing_keys::kept && x.evicts))
+  if (needed == 0 || x.used + needed <= limit || (existing_ == existing_keys::kept && x.evicts))
     return {};
+  if (x.has_other_keys && needed <= limit) {
+    CREMA_CHECK(nodes_.select(bucket) ? wait_for_room(x, needed) : fail(nodes_.why()));
+    if (x.has_room_for(needed))
+      return {};
+  }
   using protocol::bytes_in_words;
   return fail(fmt::format(
       "bucket {} {}: the new keys need at least {}, and its maxmemory of {}{} has room for {} (allowed: after a larger "
       "`CONFIG SET maxmemory` in db {}; 0 lifts the limit)",
       bucket, x.evicts ? "is about to evict keys" : "would refuse writes", bytes_in_words(needed),
       bytes_in_words(x.bytes), budgets_.count(bucket) > 0 ? "" : ", which all dbs share,",
-      bytes_in_words(minus(x.limit(), used)), buckets_[bucket].db));
+      bytes_in_words(minus(x.limit(), x.used)), buckets_[bucket].db));
 }
 
-/// @param is_final the answer decides whether a key is left out, so it must include all earlier writes.
-result<void> room_check::measure(const std::string& bucket, budget& x, bool is_final) {
-  constexpr std::chrono::milliseconds three_heartbeats{750};
-  if (!nodes_.finish())
-    return fail(errc::shutting_down, nodes_.why());
-  if (x.lags && is_final)
-    std::this_thread::sleep_for(three_heartbeats);
+/// A user who may not run INFO relies on the estimates alone.
+result<void> room_check::measure(budget& x, bool is_current) {
   auto told = nodes_.ask({"INFO", "memory"});
   if (!told)
     return fail(errc::shutting_down, nodes_.why());
+  x.unmeasured = 0;
   auto used = protocol::parse_whole<uint64_t>(info_field(told->text, "used_memory"));
   if (!used)
-    return fail("bucket " + bucket + " evicts keys, and its size is unknown: " + without_code(told->text));
+    return {};
   x.bytes = protocol::parse_whole<uint64_t>(info_field(told->text, "maxmemory")).value_or(x.bytes);
   x.evicts = x.bytes != 0 && info_field(told->text, "maxmemory_policy") != "noeviction";
-  used = *used > protocol::used_memory_min ? *used : 0;
-  x.used = x.lags && !is_final ? std::max(x.used, *used) : *used;
-  x.is_measured = !x.lags || is_final;
-  x.unmeasured = 0;
+  x.used = std::max(is_current ? 0 : x.used, *used > protocol::used_memory_min ? *used : 0);
+  return {};
+}
+
+/// Deleted and replaced collections count until their pages are freed, so this waits while the size falls.
+result<void> room_check::wait_for_room(budget& x, uint64_t bytes) {
+  constexpr std::chrono::milliseconds heartbeat{250};
+  if (!nodes_.finish())
+    return fail(errc::shutting_down, nodes_.why());
+  auto end = std::chrono::steady_clock::now() + nodes_.patience();
+  for (auto before = UINT64_MAX; x.used < before && !x.has_room_for(bytes) && std::chrono::steady_clock::now() < end;) {
+    before = x.used;
+    std::this_thread::sleep_for(x.lags ? 3 * heartbeat : heartbeat);
+    CREMA_CHECK(measure(x, true));
+  }
+  x.since_wait = 0;
   return {};
 }
 
 /// Asks the node again after each hundredth of the budget, and before it says no.
-result<bool> room_check::book(const std::string& bucket, budget& x, uint64_t bytes) {
-  auto is_due = x.unmeasured > x.bytes / 100;
-  auto is_doubtful = !x.is_measured || (x.unmeasured > 0 && !x.lags);
-  if (auto is_final = x.used == 0 || !x.has_room_for(bytes); is_due || (is_final && is_doubtful))
-    CREMA_CHECK(measure(bucket, x, is_final));
+result<bool> room_check::book(budget& x, uint64_t bytes) {
+  if (x.unmeasured > x.bytes / 100 || (x.unmeasured > 0 && !x.has_room_for(bytes)))
+    CREMA_CHECK(measure(x, !x.lags));
+  if (x.evicts && !x.has_room_for(bytes) && x.since_wait > x.bytes / 200)
+    CREMA_CHECK(wait_for_room(x, bytes));
   if (x.evicts && !x.has_room_for(bytes))
     return false;
   x.used += bytes;
   x.unmeasured += bytes;
+  x.since_wait += bytes;
   return true;
 }
 
@@ -236,12 +251,13 @@ result<bool> room_check::admits(const std::string& bucket, const incoming_key& x
   // The size of the replaced key costs a round trip, so it is asked for only when the bucket seems full.
   auto fits = false;
   if (!may_replace || limit.has_room_for(size.most)) {
-    CREMA_TRY(fits, book(bucket, limit, size.most));
+    CREMA_TRY(fits, book(limit, size.most));
   }
   if (!fits && may_replace) {
     CREMA_TRY(auto existing, size_of_existing(bucket, x.key));
-    CREMA_TRY(fits, size.least <= existing ? true : book(bucket, limit, size.most - existing));
+    CREMA_TRY(fits, size.least <= existing ? true : book(limit, size.most - existing));
     limit.used = minus(limit.used, minus(existing, size.most));
+    limit.since_wait += fits && x.part != nullptr ? existing : 0;
   }
   if (!fits && is_forced) {
     into.may_have_evicted = true;
@@ -256,9 +272,8 @@ result<void> room_check::require(const std::string& bucket, uint64_t bytes) {
   if (!evicts(bucket))
     return {};
   auto& into = buckets_[bucket];
-  // A failure ends the run, so it needs a fresh measurement.
-  into.limited_by->is_measured = into.limited_by->is_measured && into.limited_by->has_room_for(bytes);
-  CREMA_TRY(auto fits, book(bucket, *into.limited_by, bytes));
+  into.limited_by->since_wait = into.limited_by->bytes; // A failure ends the run, so it is always worth a wait.
+  CREMA_TRY(auto fits, book(*into.limited_by, bytes));
   if (fits)
     return {};
   return fail(

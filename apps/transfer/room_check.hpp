@@ -65,12 +65,12 @@ private:
   struct budget {
     uint64_t bytes = 0;
     bool evicts = false, is_volatile = false;
-    bool lags = false; ///< The node learns the sizes of remote partitions only with heartbeats.
-    bool is_measured = false;
+    bool lags = false;           ///< The node learns the sizes of remote partitions only with heartbeats.
     bool has_other_keys = false; ///< Besides those that the tool writes or removes.
     uint64_t used_at_start = 0;
     uint64_t used = 0;            ///< The last measurement, and the writes since.
     uint64_t unmeasured = 0;      ///< The bytes of these writes.
+    uint64_t since_wait = 0;      ///< The bytes written or replaced since wait_for_room().
     uint64_t reserved = 0;        ///< For the coming keys that are always admitted.
     int64_t growth = 0, peak = 0; ///< By the expected keys: in the end, and at most.
 
@@ -94,8 +94,10 @@ private:
   void learn_bucket(const nlohmann::json& told, size_t members);
   result<void> learn_disks(uint64_t reserve);
   result<void> check_budget(const std::string& bucket, budget& x);
-  result<void> measure(const std::string& bucket, budget& x, bool is_final);
-  result<bool> book(const std::string& bucket, budget& x, uint64_t bytes);
+  /// @param is_current the node knows of all writes, so its answer may be below the estimate.
+  result<void> measure(budget& x, bool is_current);
+  result<void> wait_for_room(budget& x, uint64_t bytes);
+  result<bool> book(budget& x, uint64_t bytes);
   result<uint64_t> size_of_existing(const std::string& bucket, std::string_view key);
   bool is_always_admitted(const budget& x, const incoming_key& key) const;
 

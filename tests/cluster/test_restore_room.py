@@ -82,6 +82,16 @@ class Room(BackupCase):
                 self.assertEqual(evicted(client), 0, (kind, size))
                 self.assertGreater(info(client, "memory", "used_memory"), 400_000, (kind, size))
 
+    def test_removed_and_replaced_collections_make_room(self):
+        cluster = self.cluster(1, buckets=[cache(maxmemory=20_000_000)], partitions=8)
+        client = self.enterContext(cluster["n1"].client())
+        client.pipeline([("RPUSH", f"saved{i}", *[VALUE] * 300) for i in range(50)])
+        self.crema(cluster, "backup", "saved")
+        self.assertIn("restored 50 keys", self.crema(cluster, "restore", "saved", "--overwrite")[1])
+        client.pipeline([("FLUSHDB",), *[("RPUSH", "later", *[VALUE] * 300)] * 50])
+        self.assertIn("restored 50 keys", self.crema(cluster, "restore", "saved", "--exact", "--yes")[1])
+        self.assertEqual([client.call("DBSIZE"), evicted(client)], [50, 0])
+
     def test_a_key_that_is_set_many_times_takes_room_once(self):
         cluster = self.cluster(1, buckets=[cache()], partitions=8)
         self.crema(cluster, "load", "-", given=f"SET key {VALUE}\n".encode() * 500)
