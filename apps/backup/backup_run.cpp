@@ -232,7 +232,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
     why_ = nodes_.why();
     return outcome::unreadable;
   }
-  part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name()};
+  part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name(), bucket.whole};
   auto is_writable = true;
   auto end_part = [&] {
     is_writable = is_writable && out.finish();

@@ -12,7 +12,7 @@ namespace {
 
 // One file of each backup is read at the same time, and there may be hundreds.
 constexpr size_t piece_bytes = size_t{16} << 10;
-constexpr int window_log = 17;
+constexpr int whole_window_log = 19, changes_window_log = 16;
 
 std::string end_of_digest(EVP_MD_CTX* digest) {
   unsigned char bytes[EVP_MAX_MD_SIZE];
@@ -61,8 +61,8 @@ std::string damage_of(backup_target& target, const file_facts& file, bool thorou
 
 // -- Writing ----------------------------------------------------------------------------------------------------------
 
-packed_writer::packed_writer() : packer_(ZSTD_createCCtx(), ZSTD_freeCCtx), digest_(new_digest()) {
-  ZSTD_CCtx_setParameter(packer_.get(), ZSTD_c_windowLog, window_log);
+packed_writer::packed_writer(bool is_whole) : packer_(ZSTD_createCCtx(), ZSTD_freeCCtx), digest_(new_digest()) {
+  ZSTD_CCtx_setParameter(packer_.get(), ZSTD_c_windowLog, is_whole ? whole_window_log : changes_window_log);
   ZSTD_CCtx_setParameter(packer_.get(), ZSTD_c_checksumFlag, 1); // Whoever unpacks it sees damage, too.
 }
 

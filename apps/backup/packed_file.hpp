@@ -29,7 +29,9 @@ std::string sha256_of(std::string_view bytes);
 
 class packed_writer {
 public:
-  packed_writer();
+  /// @param is_whole the file belongs to the first backup of a chain. The others are packed with a smaller window,
+  /// since a reader needs the windows of all at once.
+  explicit packed_writer(bool is_whole);
 
   /// @returns false, and error() says why; so do the others.
   bool create(backup_target& target, const std::string& name);

@@ -21,7 +21,7 @@ bool part_writer::write(const saved_key& x) {
   if (!error_.empty())
     return false;
   if (!open_) {
-    open_ = std::make_unique<open_part>();
+    open_ = std::make_unique<open_part>(is_whole_);
     auto name = name_ + "-" + std::to_string(parts_.size() + 1);
     if (!open_->keys.create(target_, name + ".keys.zst") || !open_->values.create(target_, name + ".values.zst"))
       return fail(*open_);

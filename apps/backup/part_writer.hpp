@@ -13,8 +13,9 @@ namespace crema::cli {
 
 class part_writer {
 public:
-  /// @param name what the names of files begin with: "0003/carts".
-  part_writer(backup_target& target, std::string name) : target_(target), name_(std::move(name)) {}
+  /// @param name what the names of files begin with: "0003/carts". @param is_whole as in saved_bucket.
+  part_writer(backup_target& target, std::string name, bool is_whole)
+      : target_(target), name_(std::move(name)), is_whole_(is_whole) {}
 
   /// In the order of keys. @returns false, and error() says why; so do the others.
   bool write(const saved_key& x);
@@ -31,6 +32,8 @@ public:
 
 private:
   struct open_part {
+    explicit open_part(bool is_whole) : keys(is_whole), values(is_whole) {}
+
     packed_writer keys, values;
 
     saved_part facts() const { return {keys.facts(), values.facts()}; }
@@ -40,6 +43,7 @@ private:
 
   backup_target& target_;
   std::string name_, error_;
+  bool is_whole_;
   std::unique_ptr<open_part> open_;
   std::vector<saved_part> parts_;
   std::string unfinished_key_; ///< The collection whose last line is still to come; empty: none.

@@ -60,7 +60,7 @@ result<void> join_chain(archive& backups, const backup_point& point, saved_bucke
     return fail(backups.error());
   merged_keys all{backups.target(), chain, true, order_of(bucket, point)};
   // No bucket has a + in its name.
-  part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + "+all"};
+  part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + "+all", true};
   while (auto x = all.next()) {
     if (interrupted())
       return fail("interrupted");
