@@ -110,6 +110,8 @@ class ServerCase(TargetCase):
 
 
 class Storing(ServerCase):
+    TIMEOUT = 900
+
     def test_backups_are_listed_checked_pruned_and_restored(self):
         prefix = "a b+c&d/grün=%41"
         url = f"s3://{s3.BUCKET}/{prefix}/"
@@ -123,6 +125,8 @@ class Storing(ServerCase):
         for number in range(1, 5):
             self.node.ask("SET", f"new:{number}", number)
             self.node.ask("DEL", f"key:{number}")
+            for key in (b'long,"version":', b"long\xff%d" % number, "long" * 15_000):  # Long lines are merged by their beginnings.
+                self.assertEqual(self.node.ask("SET", key, self.random.randbytes(200_000)), "OK")
             self.assertIn(f"backup {number} is complete", self.tool("backup", url, "--keep", 3))
             contents[number] = self.content(self.node, 0)
         self.assertEqual({name.split("/")[0] for name in self.server.names(prefix)}, {"0002", "0003", "0004"})
@@ -182,8 +186,11 @@ class Storing(ServerCase):
 
     @long(covered_by="test_backups_are_listed_checked_pruned_and_restored")
     def test_memory_does_not_grow_with_the_data(self):
-        self.fill_large(400)
-        for words in (["backup", URL], ["backup", URL, "--check"], ["restore", URL, "--overwrite"]):
+        for number in range(199):  # The longest chain, with a large value in each of its backups.
+            self.node.ask("SET", f"added:{number}", self.random.randbytes(500_000).hex())
+            self.tool("backup", URL)
+        self.fill_large(300)
+        for words in (["backup", URL], ["backup", URL, "--check"], ["restore", URL, "--overwrite"], ["backup", URL, "--keep", 2]):
             process, peak_kb = self.begin(*words), 0
             while process.poll() is None:
                 with open(f"/proc/{process.pid}/status") as status:

@@ -88,6 +88,18 @@ class Page(ClusterCase):
         n3.start()
         page.wait_text("body", "n2 has replaced damaged data 1 time")
 
+    def test_shows_the_last_backup(self):
+        node = self.cluster(1)["n1"]
+        node.ask("KV.EVENTS", "BACKUP", "complete")
+        page = self.open(node)
+        page.wait_text("#findings", "The last backup was complete")
+        self.assertIn("All is well", page.text("#verdict"))
+        node.ask("KV.EVENTS", "BACKUP", "failed", 1)
+        page.wait_text("#findings", "The next one is late")
+        self.assertIn("The last backup failed", page.text("#findings"))
+        self.assertIn("look at this", page.text("#verdict"))
+        self.assertEqual(page.console(), [])
+
     def test_shows_collections_in_pages(self):
         n1 = self.cluster(1, buckets=[{"name": "app", "db": 0, "mode": "strong", "n": 1}])["n1"]
         wait_until(lambda: n1.ask("HSET", "hash", VALUE, b"\x00\xff") in (0, 1), 20 * SLOWNESS, "the bucket takes collections")

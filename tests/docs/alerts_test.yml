@@ -36,6 +36,8 @@ tests:
   - name: A backup is late, and later one fails. A node that alone has missed the last backup raises no alert.
     interval: 1m
     input_series:
+      - {series: 'up{job="crema", instance="a"}', values: 1x60}
+      - {series: 'up{job="crema", instance="b"}', values: 1x60}
       - {series: 'crema_backup_late{job="crema", instance="a"}', values: 0x20 1x40}
       - {series: 'crema_backup_late{job="crema", instance="b"}', values: 1x60}
       - {series: 'crema_backup_failed{job="crema", instance="a"}', values: 0x30 1x30}
