@@ -118,7 +118,7 @@ void add_backup_metrics(const nlohmann::json& status, std::vector<MetricFamily>&
   const auto& backup = config::field_in(status, "backup");
   auto flag = [&backup](const char* name) { return config::field_in(backup, name) == true ? 1 : 0; };
   all.push_back(gauge_of("crema_backup_late", "1 if the last complete backup is older than expected", flag("late")));
-  all.push_back(gauge_of("crema_backup_failed", "1 if the last backup has failed or is incomplete", flag("failed")));
+  all.push_back(gauge_of("crema_backup_failed", "1 if the last backup has failed or is partial", flag("failed")));
   if (backup.contains("age_ms"))
     all.push_back(gauge_of("crema_backup_age_seconds", "The time since the last complete backup",
                            static_cast<double>(config::number_in(backup, "age_ms")) / 1000));

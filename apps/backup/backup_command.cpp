@@ -34,7 +34,7 @@ int make_backup(const backup_options& options) {
   auto code = report_run(options, summary);
   report_outcome(options.nodes,
                  !summary.point.complete      ? backup_outcome::failed
-                 : summary.point.is_partial() ? backup_outcome::incomplete
+                 : summary.point.is_partial() ? backup_outcome::partial
                                               : backup_outcome::complete,
                  options.late_after_s);
   return code;

@@ -23,9 +23,9 @@ void add_late_after_option(CLI::App& command, std::optional<uint64_t>& late_afte
 
 void report_outcome(const std::vector<address>& nodes, backup_outcome outcome, std::optional<uint64_t> late_after_s) {
   std::vector<std::string> words{"KV.EVENTS", "BACKUP",
-                                 outcome == backup_outcome::complete     ? "complete"
-                                 : outcome == backup_outcome::incomplete ? "incomplete"
-                                                                         : "failed"};
+                                 outcome == backup_outcome::complete  ? "complete"
+                                 : outcome == backup_outcome::partial ? "partial"
+                                                                      : "failed"};
   if (late_after_s)
     words.push_back(std::to_string(*late_after_s));
   std::string why;

@@ -11,9 +11,9 @@
 namespace crema::cli {
 
 enum class backup_outcome : uint8_t {
-  complete,   ///< The backup can be restored, and lacks nothing that was asked for.
-  incomplete, ///< The backup was saved, and is marked as lacking something.
-  failed      ///< There is no new backup.
+  complete, ///< The backup can be restored, and lacks nothing that was asked for.
+  partial,  ///< The backup was saved, and is marked as lacking something.
+  failed    ///< There is no new backup.
 };
 
 /// Adds --late-after.

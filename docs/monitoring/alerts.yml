@@ -269,7 +269,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The last backup has failed or is incomplete: its output has the reason, and `crema ctl status` shows the age of the last
+            The last backup has failed or is partial: its output has the reason, and `crema ctl status` shows the age of the last
             complete one.
           docs: docs/guide/troubleshooting.md#late-or-failed-backups
 

@@ -28,7 +28,7 @@ void run_kv_status(call& c) { ask_for_json(c, status_request{}); }
 result<void> record_backup(call& c) {
   auto outcome = to_lower(c.args[2].substr(0, 16));
   if (!backup_record::is_outcome(outcome))
-    return fail("ERR unknown outcome of a backup (allowed: COMPLETE, INCOMPLETE or FAILED)");
+    return fail("ERR unknown outcome of a backup (allowed: COMPLETE, PARTIAL or FAILED)");
   std::optional<uint64_t> late_after_ms;
   if (c.args.size() == 4) {
     CREMA_TRY(auto seconds, parse_integer(c.args[3]));

@@ -8,7 +8,7 @@
 namespace crema::gateway {
 
 bool backup_record::is_outcome(std::string_view word) {
-  return word == "complete" || word == "incomplete" || word == "failed";
+  return word == "complete" || word == "partial" || word == "failed";
 }
 
 backup_record backup_record::from_json(const nlohmann::json& tree) {
@@ -54,7 +54,7 @@ nlohmann::json backup_record::status(uint64_t now_ms) const {
   auto age_of = [now_ms](const run& x) { return now_ms - std::min(now_ms, x.time_ms); };
   auto has_complete = last_complete_.order != 0;
   // A failed first attempt, such as a mistyped path, does not show that the cluster is meant to have backups.
-  auto has_failed = last_.outcome == "incomplete" || (last_.outcome == "failed" && has_complete);
+  auto has_failed = last_.outcome == "partial" || (last_.outcome == "failed" && has_complete);
   nlohmann::json tree{
       {"outcome", last_.outcome},
       {"outcome_age_ms", age_of(last_)},

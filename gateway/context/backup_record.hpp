@@ -16,7 +16,7 @@ public:
   /// Suits a nightly backup that takes up to two hours longer than the one before.
   static constexpr uint64_t usual_late_after_ms = uint64_t{26} * 3600 * 1000;
 
-  /// True for "complete", "incomplete" and "failed". The words are stored and sent.
+  /// True for "complete", "partial" and "failed". The words are stored and sent.
   static bool is_outcome(std::string_view word);
   static backup_record from_json(const nlohmann::json& tree);
 

@@ -1,0 +1,74 @@
+"""Every node shows the age and outcome of the last backup."""
+
+import json
+import re
+import urllib.request
+
+from harness import SLOWNESS, wait_until
+from test_backup import BackupCase
+
+SOON = 20 * SLOWNESS
+
+
+def fetch(node, path):
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.entry['http_port']}/{path}", timeout=10 * SLOWNESS) as answer:
+        return answer.read().decode()
+
+
+def metrics(node):
+    return {name: float(value) for name, value in re.findall(r"^crema_backup_(\w+) (\S+)", fetch(node, "metrics"), re.MULTILINE)}
+
+
+class LastBackup(BackupCase):
+    def wait_for(self, nodes, **fields):
+        for node in nodes:
+            wait_until(lambda: fields.items() <= node.status().get("backup", {}).items(), SOON, f"{node.name} shows {fields}")
+
+    def test_every_node_shows_the_last_backup_also_after_restarts(self):
+        cluster = self.cluster()
+        n1, n2, n3 = cluster
+        self.assertNotIn("backup", n1.status())
+        self.assertEqual(metrics(n1), {"late": 0, "failed": 0})
+        self.crema(cluster, "backup", cluster.file, code=1)
+        self.wait_for(cluster, outcome="failed", failed=False, late=False)  # The cluster has never had a backup.
+
+        n3.terminate()
+        self.crema(cluster, "backup", "backups")
+        self.wait_for([n1, n2], outcome="complete", failed=False, late=False, late_after_ms=26 * 3600 * 1000)
+        self.assertRegex(n2.ctl("status").stdout, r"\nbackup +complete, \d+ m?s ago\n")
+        self.assertEqual(json.loads(fetch(n2, "status"))["backup"]["outcome"], "complete")
+
+        # The node that was told is down when the absent one returns.
+        n1.terminate()
+        n2.terminate()
+        n2.start()
+        n3.start()
+        cluster.wait_ready()
+        self.wait_for([n2, n3], outcome="complete")
+
+        self.crema(cluster, "backup", "backups", "--list")
+        self.crema(cluster, "backup", cluster.file, "--late-after", "1s", code=1)
+        self.wait_for([n2, n3], outcome="failed", failed=True, late=True)
+        self.assertRegex(n3.ctl("status").stdout, r"\nbackup +failed, .* ago; the last complete one is .* old; late")
+        found = metrics(n3)
+        self.assertEqual((found["late"], found["failed"]), (1, 1))
+        self.assertGreater(found["age_seconds"], 1)
+
+        n1.start()
+        cluster.wait_ready()
+        self.crema(cluster, "backup", "backups", "--late-after", "8d")
+        self.wait_for(cluster, outcome="complete", failed=False, late=False)
+        self.crema(cluster, "backup", "backups")
+        self.wait_for(cluster, late_after_ms=8 * 86400 * 1000)
+
+    def test_a_backup_succeeds_if_it_may_not_report(self):
+        cluster = self.cluster(1)
+        node = cluster["n1"]
+        self.assert_error(node.ask("KV.EVENTS", "BACKUP", "fine"), "ERR", "COMPLETE")
+        self.assert_error(node.ask("KV.EVENTS", "BACKUP", "complete", -1), "ERR", "out of range")
+        self.crema(cluster, "backup", "backups", "--late-after", "soon", code=2)
+        self.assertEqual(node.ask("ACL", "SETUSER", "admin", "on", ">secret", "~*", "&*", "+@all"), "OK")
+        self.assertEqual(node.ask("ACL", "SETUSER", "default", "-kv.events"), "OK")
+        _, notes = self.crema(cluster, "backup", "backups")
+        self.assertIn("lacks the right +kv.events", notes)
+        self.assertNotIn("backup", node.status())
