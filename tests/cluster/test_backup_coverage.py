@@ -5,7 +5,7 @@ import os
 import pty
 import subprocess
 
-from harness import BINARY, SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
 from network import Network
 
 SETTLES = 30 * SLOWNESS
@@ -111,6 +111,8 @@ class StaleNodes(CoverageCase):
             self.assertLessEqual(expected, found := self.restored(near, bucket["name"]), bucket["name"])
             self.assertNotIn("old0", found)
         self.assertLessEqual(named("new") | named("far"), self.restored(near, "feed", "--at", 3))
+        shown = self.tool([near], "restore", "saved", "--at", 3, "--overwrite", "--dry-run")
+        self.assertIn("keys may be missing", shown.stdout + shown.stderr)
 
     def test_writes_that_only_fallbacks_and_one_owner_have(self):
         buckets = [{"name": "default", "db": 0, "n": 2, "r": 1, "w": 1}, {"name": "strict", "db": 1, "sloppy": False}]
@@ -131,6 +133,7 @@ class StaleNodes(CoverageCase):
         told = self.backup([cluster["n1"]])
         self.assertEqual(([b["keys"] for b in told["buckets"]], told["marks"]), ([200, 40 + len(weak)], []))
 
+    @long(covered_by="test_a_node_that_is_cut_off_and_returns")
     def test_local_quorums_need_the_other_site(self):
         bucket = {"name": "default", "db": 0, "n_per_zone": 2, "r": "local", "w": "local", "sloppy": False}
         cluster = self.cluster(4, buckets=[bucket], each=[{"zone": zone} for zone in "aabb"], partitions=8)
@@ -180,7 +183,8 @@ class StaleNodes(CoverageCase):
 class LostBuckets(CoverageCase):
     def test_the_other_buckets_and_partitions_are_saved(self):
         buckets = [{"name": "default", "db": 0, "n": 1, "r": 1, "w": 1}, {"name": "cache", "db": 1, "mode": "strong", "n": 1},
-                   {"name": "jobs", "db": 2, "mode": "strong", "transactions": "bucket", "n": 1}, {"name": "orders", "db": 3, "mode": "strong"}]
+                   {"name": "jobs", "db": 2, "mode": "strong", "transactions": "bucket", "n": 1},
+                   {"name": "orders", "db": 3, "mode": "strong"}]
         cluster = self.cluster(buckets=buckets, partitions=8)
         for bucket in buckets:
             self.put(cluster["n1"], bucket["db"], named("old"))
@@ -205,7 +209,8 @@ class LostBuckets(CoverageCase):
         self.assertIn("bucket jobs: keys may be missing", errors)
 
         chosen = self.backup([node], "--bucket", "3", "--keep", 1)
-        self.assertEqual((chosen["state"], chosen["changed"], chosen["marks"]), ("complete", 0, ["--bucket has left out default, cache, jobs"]))
+        self.assertEqual((chosen["state"], chosen["changed"]), ("complete", 0))
+        self.assertEqual(chosen["marks"], ["--bucket has left out default, cache, jobs"])
         self.assertIn("there is no bucket", self.backup([node], "--bucket", "orders,nonsense", code=1)["errors"][0])
         self.assertEqual([x["backup"] for x in self.listed(node)], [1, 3], "the last whole backup stays")
         lost.start()

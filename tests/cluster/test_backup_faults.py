@@ -143,7 +143,7 @@ class Faults(CoverageCase):
         self.cure(victims)
 
         told = json.loads(done.stdout)
-        self.say(f"{fault} {[node.name for node in victims]} {moment}: {told['state']}, {told.get('missing_nodes')}; dump: {dump.returncode}")
+        self.say(f"{fault} {[node.name for node in victims]} {moment}: {told['state']}; the dump exits with {dump.returncode}")
         self.assertEqual(done.returncode, 0 if told["state"] == "complete" else 1, done.stderr)
         if count == 1 or moment == "after":
             self.assertEqual((done.returncode, dump.returncode), (0, 0), done.stderr + dump.stderr)
@@ -215,5 +215,6 @@ class Faults(CoverageCase):
             replies = client.pipeline([("SMEMBERS", key) if db == SETS else ("KV.VERSION", key, "VALUES") for key in record])
         for (key, writes), reply in zip(record.items(), replies):
             found = set(reply if db == SETS else reply[1] if reply else [])
-            self.assertTrue(is_explained(db, writes, found, is_required), f"{key} of {bucket['name']} has {found} after {writes[-5:]}: {said}")
+            self.assertTrue(is_explained(db, writes, found, is_required),
+                            f"{key} of {bucket['name']} has {found} after {writes[-5:]}: {said}")
             self.compared += 1
