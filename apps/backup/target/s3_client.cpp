@@ -99,8 +99,10 @@ s3_client::s3_client(s3_settings settings, std::chrono::seconds silence_max)
 
 result<s3_reply> s3_client::send(s3_request x) {
   for (uint32_t attempts = 1;; ++attempts) {
-    if (x.guard)
-      CREMA_CHECK(x.guard());
+    if (auto allowed = x.guard ? x.guard() : result<void>{}; !allowed) {
+      is_down_ = true;
+      return unexpected{allowed.error()};
+    }
     auto reply = attempt(x);
     auto may_pass = !reply && reply.error().is_passing;
     if (may_pass && !is_down_ && attempts < settings_.attempts_max && pause_after(attempts))

@@ -80,7 +80,7 @@ private:
   std::chrono::seconds silence_max_;
   std::unique_ptr<void, void (*)(void*)> curl_;
   std::atomic<bool> is_cancelled_{false};
-  /// The last request has used up its attempts. The next gets only one, so that cleaning up does not wait again.
+  /// The last request was given up. The next gets only one, so that cleaning up does not wait again.
   bool is_down_ = false;
   bool has_md5_etags_ = false; ///< The ETag of an earlier PUT was the MD5 of its body.
 };
