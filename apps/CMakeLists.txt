@@ -1,5 +1,6 @@
 add_subdirectory(simulation)
 find_package(CLI11 REQUIRED)
+find_package(CURL 7.88 REQUIRED) # Older ones sign requests to S3 wrongly.
 find_library(JEMALLOC_LIBRARY jemalloc)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 if(NOT CREMA_SANITIZE AND NOT JEMALLOC_LIBRARY) # Sanitizers bring their own.
@@ -18,16 +19,16 @@ endfunction()
 
 # The files that test_apps tests are a library, so that they are compiled once.
 set(unit_tested import/key_parts.cpp import/log_arguments.cpp import/log_effect.cpp import/uncertainty.cpp
-  serve/settings_merge.cpp transfer/collection_part.cpp transfer/interrupt.cpp)
+  serve/settings_merge.cpp transfer/collection_part.cpp transfer/disk_room.cpp transfer/interrupt.cpp)
 list(TRANSFORM unit_tested PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 add_library(crema_apps STATIC ${unit_tested})
 target_link_libraries(crema_apps PUBLIC crema_gateway)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp node/*.cpp serve/*.cpp
-  serve/redis/*.cpp transfer/*.cpp)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp backup/target/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp
+  node/*.cpp serve/*.cpp serve/redis/*.cpp transfer/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp ${unit_tested})
 crema_program(crema ${sources})
-target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway ${ZSTD_LIBRARY})
+target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway CURL::libcurl ${ZSTD_LIBRARY})
 crema_precompile(crema nlohmann/json.hpp PROJECT apps/client/resp_client.hpp apps/commands.hpp config/cluster_config.hpp)
 # Files are grouped by the libraries that they include, so that CLI11 is compiled once.
 set_target_properties(crema PROPERTIES UNITY_BUILD_MODE GROUP)
@@ -35,6 +36,8 @@ foreach(source IN LISTS sources)
   file(STRINGS ${source} defines_options REGEX "^#include <CLI/")
   if(defines_options)
     set(group options)
+  elseif(source MATCHES "/backup/target/")
+    set(group target)
   elseif(source MATCHES "/(backup|dump|import)/[^/]*$")
     set(group data)
   else()

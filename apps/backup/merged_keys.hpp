@@ -27,7 +27,7 @@ key_order order_of(const saved_bucket& bucket, const backup_point& point);
 class merged_keys {
 public:
   /// @param chain may be empty.
-  merged_keys(const std::string& directory, const bucket_chain& chain, bool with_values, const key_order& order);
+  merged_keys(backup_target& target, const bucket_chain& chain, bool with_values, const key_order& order);
 
   /// Without those that are gone, and a collection part by part. @returns nothing at the end, or if reading failed:
   /// then error() says why.
@@ -41,6 +41,7 @@ private:
     size_t at = 0;
     std::unique_ptr<packed_reader> reader{};
     saved_key head{};
+    bool has_only_key = false;  ///< The head is a long line, which is read in its turn so that only one is in memory.
     partition_id partition = 0; ///< Of the head.
   };
   /// For a heap with the first key on top, and of equal ones the newest.
@@ -49,7 +50,10 @@ private:
   void advance(size_t number);
   size_t take_first();
   bool read_head(source& x);
+  /// @returns false at the end of the file, or after a failure.
+  bool read_line(source& x);
 
+  backup_target& target_;
   key_order order_;
   std::vector<source> sources_; ///< Oldest first.
   std::vector<size_t> heap_;    ///< Of sources that have a head.

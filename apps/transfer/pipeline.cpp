@@ -117,9 +117,11 @@ void pipeline::learn(const nlohmann::json& status) {
   buckets_.clear();
   for (const auto& b : list_in(status, "buckets")) {
     buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
-                        text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings",
+                        text_in(b, "mode") != "strong" && text_in(b, "conflict") == "siblings",
                         text_in(b, "mode") == "strong", false, text_in(b, "conflict") == "crdt"});
     read_partitions(b, partitions_, buckets_.back());
+    buckets_.back().evicts_expiring =
+        number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").rfind("volatile-", 0) == 0;
   }
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }
@@ -254,11 +256,22 @@ std::optional<std::vector<resp_reply>> pipeline::ask_all(std::vector<std::vector
                                                          bool repeatable) {
   std::vector<resp_reply> answer;
   auto sent = finish() && send({std::move(commands), [&](auto& replies) { answer = std::move(replies); }, repeatable});
-  if (sent && finish())
-    return answer;
-  waiting_.clear(); // Nobody is there for the answer.
+  return finish_or_drop() && sent ? std::optional{std::move(answer)} : std::nullopt;
+}
+
+bool pipeline::finish_or_drop() {
+  if (finish())
+    return true;
+  waiting_.clear(); // Nobody is there for the answers.
   waiting_bytes_ = 0;
-  return std::nullopt;
+  return false;
+}
+
+bool pipeline::move_on() {
+  bucket_ = "0";
+  last_success_ = clock::now();
+  pause_ = milliseconds{0};
+  return try_again(why_);
 }
 
 /// Of the first that waits.
