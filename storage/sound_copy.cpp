@@ -2,8 +2,8 @@
 
 #include "storage/copied_blobs.hpp"
 #include "storage/damage.hpp"
+#include "storage/damaged_reader.hpp"
 #include "storage/files.hpp"
-#include "storage/keys.hpp"
 #include "storage/read_watch.hpp"
 #include "storage/rocksdb_open.hpp"
 
@@ -13,28 +13,6 @@
 namespace crema::storage {
 
 namespace {
-
-/// Above the keys of every column family: no bucket has this id.
-const std::string after_all_keys(vnode_prefix_bytes + 1, '\xff');
-
-/// The average of two keys, read as fractions in base 256. It is one byte longer than the longer of them.
-std::string midpoint(std::string low, std::string high) {
-  auto size = std::max(low.size(), high.size()) + 1;
-  low.resize(size);
-  high.resize(size);
-  unsigned carry = 0;
-  for (auto i = size; i-- > 0; carry >>= 8) {
-    carry += static_cast<uint8_t>(low[i]) + static_cast<uint8_t>(high[i]);
-    low[i] = static_cast<char>(carry);
-  }
-  for (auto& byte : low) {
-    carry = carry << 8 | static_cast<uint8_t>(byte);
-    byte = static_cast<char>(carry >> 1);
-    carry &= 1;
-  }
-  low.erase(low.find_last_not_of('\0') + 1);
-  return low;
-}
 
 bool is_unreadable(const rocksdb::Status& s) { return s.IsCorruption() || s.IsPathNotFound(); }
 
@@ -59,7 +37,7 @@ public:
       CREMA_CHECK(copy(cf_due, {}, lost_.due_entries));
     }
     CREMA_CHECK(copy(cf_data, next, lost_.data));
-    CREMA_CHECK(rescue_logged_keys());
+    CREMA_CHECK(rescue_keys());
     CREMA_CHECK(write());
     CREMA_CHECK(checked(to_.db->Flush({}, to_.families)));
     return lost_;
@@ -68,6 +46,8 @@ public:
 private:
   result<void> copy(column_family which, std::string next, key_ranges& lost) {
     constexpr size_t ranges_of_vnode_max = 256; // The rest of such a vnode counts as lost.
+    const auto after_all_keys = damaged_reader::after_all_keys();
+    damaged_reader original{from_, which};
     std::map<std::string, size_t> ranges_by_vnode;
     auto can_free_space = [&] {
       return which == cf_data && ((!consumable_.empty() && consumable_.begin()->first < next) ||
@@ -81,7 +61,7 @@ private:
       if (can_free_space())
         CREMA_CHECK(consume_files_before(next));
       auto began = next;
-      auto outcome = walk(which, next, [&](auto key, auto value) { return take(key, value) && !can_free_space(); });
+      auto outcome = original.walk(began, [&](auto key, auto value) { return take(key, value) && !can_free_space(); });
       CREMA_CHECK(failure_);
       if (outcome.ok() && !can_free_space())
         break;
@@ -91,16 +71,13 @@ private:
         continue;
       if (which == cf_meta)
         return fail(damage_error(from_.path, "the node's own records are unreadable: " + outcome.ToString()));
-      // A walk that ends before a damaged value or file does not read it, so the empty range in front is not lost.
-      auto end = next_readable(which, began), high = end;
-      for (int i = 0; i < halvings && failure_; ++i)
-        if (auto key = midpoint(next, high); next < key && key < high)
-          (walk(which, std::string{next}, take, &key).ok() ? next : high) = key;
-      began = std::exchange(next, end);
+      std::tie(began, next) = original.find_damage(began, take);
+      CREMA_CHECK(failure_);
       if (auto vnode = began.substr(0, vnode_prefix_bytes); ++ranges_by_vnode[vnode] > ranges_of_vnode_max)
         next = std::max(next, prefix_end(vnode).value_or(after_all_keys));
       lost.add(began, next);
-      has_new_losses_ = has_new_losses_ || which == cf_data;
+      if (which == cf_data)
+        new_losses_.add(began, next);
     }
     return {};
   }
@@ -131,7 +108,7 @@ private:
   }
 
   result<void> consume_files_before(const std::string& next) {
-    CREMA_CHECK(rescue_logged_keys());
+    CREMA_CHECK(rescue_keys());
     CREMA_CHECK(write());
     CREMA_CHECK(checked(to_.db->SyncWAL()));
     std::string progress;
@@ -165,20 +142,21 @@ private:
     return next;
   }
 
-  /// A recent write hides the older records of its key, so the key can be read although its range cannot. The logs
-  /// name these keys. Among them are the writes that no other replica has yet.
-  result<void> rescue_logged_keys() {
+  /// A lookup reads a key of a lost range if a newer record hides the bad block, or the filter of its file excludes the
+  /// key. The keys that the logs name come first, because no other replica may have their writes yet.
+  result<void> rescue_keys() {
     constexpr size_t keys_of_vnode_max = 1024; // Each splits a range, and the vnode's record lists the ranges.
-    auto& lost = lost_.data;
-    if (!std::exchange(has_new_losses_, false))
+    auto lost = std::exchange(new_losses_, {});
+    if (lost.empty())
       return {};
     CREMA_CHECK(write());
-    std::map<vnode_id, std::deque<std::string>> wanted;
+    std::map<std::string, std::deque<std::string>> wanted; // By the prefix of their place.
     std::unique_ptr<rocksdb::Iterator> log{to_.db->NewIterator({}, to_.families[cf_log])};
     for (log->SeekToFirst(); log->Valid(); log->Next()) {
       auto vnode = parse_log_key(log->key().ToStringView()).value_or(log_entry_id{}).vnode;
       for (auto& key : keys_named_in(vnode, log->value().ToStringView()))
-        if (auto& keys = wanted[vnode]; lost.contains(key)) {
+        if (lost.contains(key)) {
+          auto& keys = wanted[key.substr(0, vnode_prefix_bytes)];
           keys.push_back(std::move(key));
           if (keys.size() > keys_of_vnode_max)
             keys.pop_front();
@@ -186,58 +164,20 @@ private:
     }
     if (!log->status().ok())
       return fail(to_.path + ": cannot be read: " + log->status().ToString());
-    for (const auto& [vnode, keys] : wanted)
+    damaged_reader{from_, cf_data}.visit_keys_of_files(lost, keys_of_vnode_max, [&](std::string_view key) {
+      if (auto& keys = wanted[std::string{key.substr(0, vnode_prefix_bytes)}]; keys.size() < keys_of_vnode_max)
+        keys.emplace_back(key);
+    });
+    for (const auto& [prefix, keys] : wanted)
       for (const auto& key : keys) {
         std::string value;
         auto found = watched([&] { return from_.db->Get({}, from_.families[cf_data], key, &value); });
         if (found.ok())
           put(cf_data, key, value);
         if (found.ok() || found.IsNotFound())
-          lost.remove_key(key);
+          lost_.data.remove_key(key);
       }
     return failure_;
-  }
-
-  /// Visits the entries from `first` on, and before `end`, until `visit` returns false. It stops at the first error,
-  /// like a checked_iterator, but leaves the database open for further reads.
-  template <class Visit>
-  rocksdb::Status walk(column_family which, const std::string& first, Visit visit, const std::string* end = nullptr) {
-    rocksdb::Slice bound = end != nullptr ? *end : rocksdb::Slice{};
-    rocksdb::ReadOptions options;
-    options.iterate_upper_bound = end != nullptr ? &bound : nullptr;
-    rocksdb::Status fault;
-    std::unique_ptr<rocksdb::Iterator> it;
-    {
-      read_watch watch{fault, read_watch::call::new_iterator};
-      it.reset(from_.db->NewIterator(options, from_.families[which]));
-    }
-    auto step = [&](auto move) {
-      read_watch watch{fault, read_watch::call::iterator_step};
-      if (fault.ok())
-        move();
-      return fault.ok() && it->Valid();
-    };
-    for (auto is_valid = step([&] { it->Seek(first); });
-         is_valid && visit(it->key().ToStringView(), it->value().ToStringView());)
-      is_valid = step([&] { it->Next(); });
-    return fault.ok() ? it->status() : fault;
-  }
-
-  /// A key shortly behind the damage that a seek to `bad` meets. RocksDB does not tell the keys of a bad block, so ever
-  /// shorter prefixes are tried, and the last step is then halved.
-  std::string next_readable(column_family which, const std::string& bad) {
-    auto is_readable = [&](const std::string& key) { return walk(which, key, [](auto, auto) { return false; }).ok(); };
-    auto low = bad, high = after_all_keys;
-    for (auto size = bad.size(); size > 0 && high == after_all_keys; --size)
-      if (auto key = prefix_end(bad.substr(0, size)); key && *key < high)
-        (is_readable(*key) ? high : low) = *key;
-    for (int i = 0; i < halvings; ++i) {
-      auto key = midpoint(low, high);
-      if (key <= low || high <= key)
-        break;
-      (is_readable(key) ? high : low) = key;
-    }
-    return high;
   }
 
   bool put(column_family which, std::string_view key, std::string_view value) {
@@ -262,14 +202,13 @@ private:
     return s.ok() ? result<void>{} : fail(to_.path + ": cannot write: " + s.ToString());
   }
 
-  static constexpr int halvings = 192;
   static constexpr uint64_t blob_steps = 64; // Each step visits all blob files.
 
   database& from_;
   database& to_;
   const copy_terms& terms_;
   database_losses lost_;
-  bool has_new_losses_ = false;
+  key_ranges new_losses_;                              // Of the data, since the last rescue.
   std::multimap<std::string, std::string> consumable_; // The paths of table files, by their last key.
   copied_blobs blobs_;
   uint64_t bytes_since_freeing_ = 0;

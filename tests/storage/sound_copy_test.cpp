@@ -225,6 +225,38 @@ TEST_F(SoundCopy, ADamagedLargeValueTouchesOnlyItsOwnVnode) {
   EXPECT_EQ(lost_keys(), std::set<std::string>{"2a first key"});
 }
 
+TEST_F(SoundCopy, DamageAtTheBeginningOfSeveralBucketsCostsNoKeyBetweenThem) {
+  std::set<std::string> parts;
+  change([&](write_batch& batch) {
+    for (bucket_id bucket : {0, 2, 3}) {
+      batch.save_record({bucket, 0}, protocol::encode(protocol::vnode_record{}));
+      for (size_t i = 0; i < 10; ++i)
+        put(batch, {bucket, 0}, name(i), 5000);
+      parts.insert(model[{{bucket, 0}, name(0)}].substr(50, 30));
+    }
+    put(batch, {1, 0}, name(0), 5000);
+    parts.insert(model[{{1, 0}, name(0)}].substr(50, 30));
+  });
+  change([](write_batch&) {});
+  ASSERT_TRUE(copy_after([&](const fs::path& db) {
+    for (const auto& part : parts)
+      flip_stored(db, part);
+  }));
+  EXPECT_EQ(lost_keys(), std::set<std::string>{"0" + name(0)});
+}
+
+TEST_F(SoundCopy, KeysOfOtherFilesSurviveInTheRangeOfABadBlock) {
+  change([this](write_batch& batch) {
+    for (auto i : {size_t{2}, keys - 2})
+      put(batch, {1, 1}, name(i), 100);
+  });
+  change([](write_batch&) {});
+  ASSERT_TRUE(copy_after([this](const fs::path& db) { flip_stored(db, model[{{1, 1}, name(2)}].substr(50, 30)); }));
+  auto lost = lost_keys();
+  EXPECT_EQ(lost.count("1" + name(2)), 1U);
+  EXPECT_LT(lost.size(), keys / 4) << "deleted keys, and a few that the filter lets through";
+}
+
 TEST_F(SoundCopy, AVnodeLearnsWhereItsLogResumes) {
   change([this](write_batch& batch) {
     for (uint64_t i = 1; i <= 3000; ++i)

@@ -67,7 +67,7 @@ private:
     return scanned.ok() ? names : std::vector<std::string>{};
   }
 
-  /// As storage::copy_sound_data() does.
+  /// As storage::copy_sound_data() does at least.
   void rescue_logged_keys(const stored_vnode& x, key_ranges& range) const {
     auto scanned = store_->scan_log(x.place, x.clock.ranges(), [&](const dot&, std::string_view entry) {
       for (const auto& key : storage::keys_named_in(x.place, entry))

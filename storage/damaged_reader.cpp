@@ -1,0 +1,130 @@
+#include "storage/damaged_reader.hpp"
+
+#include "storage/read_watch.hpp"
+
+#include <rocksdb/metadata.h>
+#include <rocksdb/table_properties.h>
+
+namespace crema::storage {
+
+namespace {
+
+/// Enough to tell keys apart that are 64 bytes longer than this one.
+size_t halvings_near(const std::string& key) { return 8 * (key.size() + 64); }
+
+rocksdb::ReadOptions ending_at(const rocksdb::Slice& bound) {
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &bound;
+  return options;
+}
+
+/// The average of two keys, read as fractions in base 256. It is one byte longer than the longer of them.
+std::string midpoint(std::string low, std::string high) {
+  auto size = std::max(low.size(), high.size()) + 1;
+  low.resize(size);
+  high.resize(size);
+  unsigned carry = 0;
+  for (auto i = size; i-- > 0; carry >>= 8) {
+    carry += static_cast<uint8_t>(low[i]) + static_cast<uint8_t>(high[i]);
+    low[i] = static_cast<char>(carry);
+  }
+  for (auto& byte : low) {
+    carry = carry << 8 | static_cast<uint8_t>(byte);
+    byte = static_cast<char>(carry >> 1);
+    carry &= 1;
+  }
+  low.erase(low.find_last_not_of('\0') + 1);
+  return low;
+}
+
+} // namespace
+
+rocksdb::Status damaged_reader::walk(const rocksdb::ReadOptions& options, const std::string& first,
+                                     const visitor& visit) const {
+  rocksdb::Status fault;
+  std::unique_ptr<rocksdb::Iterator> it;
+  {
+    read_watch watch{fault, read_watch::call::new_iterator};
+    it.reset(db_.db->NewIterator(options, family_));
+  }
+  auto step = [&](auto move) {
+    read_watch watch{fault, read_watch::call::iterator_step};
+    if (fault.ok())
+      move();
+    return fault.ok() && it->Valid();
+  };
+  for (auto is_valid = step([&] { it->Seek(first); });
+       is_valid && visit(it->key().ToStringView(), it->value().ToStringView());)
+    is_valid = step([&] { it->Next(); });
+  return fault.ok() ? it->status() : fault;
+}
+
+/// A walk that ends before a damaged value or file does not read it. So the beginning is found by halving.
+std::pair<std::string, std::string> damaged_reader::find_damage(std::string first, const visitor& visit) const {
+  auto high = after_all_keys();
+  auto goes_on = true;
+  auto take = [&](std::string_view key, std::string_view value) {
+    first.assign(key).push_back('\0');
+    return goes_on = visit(key, value);
+  };
+  for (auto left = halvings_near(first); left > 0 && goes_on; --left) {
+    auto key = midpoint(first, high);
+    if (key <= first || high <= key)
+      break;
+    auto is_sound = walk(ending_at(key), std::string{first}, take).ok();
+    (is_sound ? first : high) = key;
+  }
+  return {std::move(first), end_of_damage(high)};
+}
+
+/// Tries ever shorter prefixes of `bad`, and then halves the last step. A probe that meets another error is behind this
+/// damage: the keys in between are sound.
+std::string damaged_reader::end_of_damage(const std::string& bad) const {
+  auto error_at = [this](const std::string& key) {
+    return walk(ending_at(key + '\0'), key, [](auto, auto) { return false; });
+  };
+  auto error = error_at(bad);
+  if (error.ok()) // A damaged large value covers only its own key.
+    return bad;
+  auto is_behind = [&, text = error.ToString()](const std::string& key) { return error_at(key).ToString() != text; };
+  auto low = bad, high = after_all_keys();
+  for (auto size = bad.size(); size > 0 && high == after_all_keys(); --size)
+    if (auto key = prefix_end(bad.substr(0, size)); key && *key < high)
+      (is_behind(*key) ? high : low) = *key;
+  for (auto left = halvings_near(bad); left > 0; --left) {
+    auto key = midpoint(low, high);
+    if (key <= low || high <= key)
+      break;
+    (is_behind(key) ? high : low) = key;
+  }
+  return high;
+}
+
+void damaged_reader::visit_keys_of_files(const key_ranges& within, size_t per_vnode_max,
+                                         const std::function<void(std::string_view key)>& visit) const {
+  rocksdb::ColumnFamilyMetaData data;
+  db_.db->GetColumnFamilyMetaData(family_, &data);
+  for (const auto& level : data.levels)
+    for (const auto& file : level.files)
+      for (const auto& [first, end] : within.common_with({file.smallestkey, file.largestkey + '\0'})) {
+        rocksdb::Slice bound{end};
+        auto options = ending_at(bound);
+        options.table_filter = [&file](const rocksdb::TableProperties& x) {
+          return x.orig_file_number == file.file_number;
+        };
+        std::string vnode;
+        size_t visited = 0;
+        auto take = [&](std::string_view key, std::string_view) {
+          auto is_same = key.substr(0, vnode_prefix_bytes) == vnode;
+          visited = is_same ? visited + 1 : 1;
+          vnode = key.substr(0, vnode_prefix_bytes);
+          visit(key);
+          return visited < per_vnode_max;
+        };
+        // An error ends the list of the damaged file, whose keys in this range are lost in any case.
+        for (auto next = first; next < end && walk(options, next, take).ok() && visited == per_vnode_max; visited = 0)
+          next = prefix_end(vnode).value_or(end);
+      }
+}
+
+} // namespace crema::storage

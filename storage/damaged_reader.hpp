@@ -1,0 +1,42 @@
+// Reads one column family of a damaged database, and finds the bounds of its damage. RocksDB does not tell the keys of
+// a bad block, so the bounds come from probing.
+#pragma once
+
+#include "base/key_ranges.hpp"
+#include "storage/keys.hpp"
+#include "storage/rocksdb_open.hpp"
+
+#include <functional>
+
+namespace crema::storage {
+
+class damaged_reader {
+public:
+  using visitor = std::function<bool(std::string_view key, std::string_view value)>;
+  /// Above the keys of every column family: no bucket has this id.
+  static std::string after_all_keys() { return std::string(vnode_prefix_bytes + 1, '\xff'); }
+
+  damaged_reader(database& db, column_family which) : db_(db), family_(db.families[which]) {}
+
+  /// Visits the entries from `first` on until `visit` returns false. It stops at the first error, like a
+  /// checked_iterator, but leaves the database open for further reads.
+  rocksdb::Status walk(const std::string& first, const visitor& visit) const { return walk({}, first, visit); }
+
+  /// The first and the end of a range that holds the damage at which a walk from `first` fails. The entries in front of
+  /// it, if there are any, are visited.
+  std::pair<std::string, std::string> find_damage(std::string first, const visitor& visit) const;
+
+  /// Visits the keys that single table files show in these ranges, up to `per_vnode_max` for each file and vnode. Only
+  /// a lookup can tell whether a damaged file has a newer record of such a key.
+  void visit_keys_of_files(const key_ranges& within, size_t per_vnode_max,
+                           const std::function<void(std::string_view key)>& visit) const;
+
+private:
+  rocksdb::Status walk(const rocksdb::ReadOptions& options, const std::string& first, const visitor& visit) const;
+  std::string end_of_damage(const std::string& bad) const;
+
+  database& db_;
+  rocksdb::ColumnFamilyHandle* family_;
+};
+
+} // namespace crema::storage
