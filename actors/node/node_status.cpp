@@ -58,7 +58,7 @@ std::string cause_of_block(const node_state& st, const std::string& stall) {
   auto is_up = who_takes_requests(st);
   auto changes = ring.joint() || protocol::is_settling(ring);
   if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty() && (changes || !ring.roles.empty()))
-    return "changes and failovers wait for " + cure;
+    return "changes and failovers wait for " + protocol::with_damaged_absentees(ring, st.facts, cure);
   return stall.empty() ? "" : "the change waits for " + stall;
 }
 
@@ -395,7 +395,7 @@ std::string cure_of_stall(const node_state& st) {
     return {};
   auto is_up = who_takes_requests(st);
   if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty())
-    return cure;
+    return protocol::with_damaged_absentees(ring, st.facts, cure);
   const auto& leases = st.env->shared->leases;
   protocol::hindered_members hindered{{}, st.facts.exhausted, {}, st.facts.damaged};
   for (const auto& m : ring.members)

@@ -102,22 +102,12 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
   return faults.empty() ? "no partition has a primary" : "no quorum: requests wait for " + faults;
 }
 
-/// Members do not tell which of their partitions lack keys, so this may also name one that is served.
+/// A replica that has lost keys of a partition stays in sync only if it is the last one. Members do not tell which of
+/// their partitions lack keys, so this may also name one that is served.
 bool depends_on_damaged_nodes(const ring& ring, const bucket& bucket, const node_facts& facts) {
   return !facts.damaged.empty() && std::any_of(ring.roles.begin(), ring.roles.end(), [&](const auto& x) {
-    const auto& in_sync = x.second.in_sync;
-    return x.first.bucket == bucket.id &&
-           std::includes(facts.damaged.begin(), facts.damaged.end(), in_sync.begin(), in_sync.end());
+    return x.first.bucket == bucket.id && x.second.in_sync.size() == 1 && facts.damaged.count(x.second.primary) > 0;
   });
-}
-
-/// A member that stays out because of damage runs already, so the advice to start it would mislead by itself.
-std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure) {
-  std::vector<std::string> names;
-  for (const auto& m : ring.members)
-    if (facts.damaged.count(m.id) > 0 && facts.up.count(m.id) == 0 && !m.is_vacated())
-      names.push_back(m.name);
-  return names.empty() || cure.empty() ? cure : cure_of_damage(names) + ", or else " + cure;
 }
 
 std::string outage_by_damage(const ring& ring, const node_facts& facts) {
@@ -157,6 +147,14 @@ std::string node_condition::why_not_healthy() const {
 
 std::string cure_of_damage(const std::vector<std::string>& names) {
   return "the damaged data of " + joined(names) + " to be repaired (see incidents in `crema ctl status`)";
+}
+
+std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure) {
+  std::vector<std::string> names;
+  for (const auto& m : ring.members)
+    if (facts.damaged.count(m.id) > 0 && facts.up.count(m.id) == 0 && !m.is_vacated())
+      names.push_back(m.name);
+  return names.empty() || cure.empty() ? cure : cure_of_damage(names) + ", or else " + cure;
 }
 
 std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts) {
