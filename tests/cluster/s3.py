@@ -35,7 +35,8 @@ def authorization(method, target, headers, signed):
                          headers["x-amz-content-sha256"]])
     scope = [headers["x-amz-date"][:8], REGION, "s3", "aws4_request"]
     key = f"AWS4{SECRET}".encode()
-    for text in (*scope, "\n".join(["AWS4-HMAC-SHA256", headers["x-amz-date"], "/".join(scope), hashlib.sha256(request.encode()).hexdigest()])):
+    to_sign = "\n".join(["AWS4-HMAC-SHA256", headers["x-amz-date"], "/".join(scope), hashlib.sha256(request.encode()).hexdigest()])
+    for text in (*scope, to_sign):
         key = hmac.digest(key, text.encode(), "sha256")
     return f"AWS4-HMAC-SHA256 Credential={KEY_ID}/{'/'.join(scope)}, SignedHeaders={';'.join(sorted(signed))}, Signature={key.hex()}"
 
@@ -55,9 +56,10 @@ class Server:
         self.port = listeners["s3.port"]
         with open(directory / "weed.log", "wb") as log:
             self.process = subprocess.Popen(
-                [WEED, f"-logdir={directory}", "server", f"-dir={directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
-                 "-master.peers=none", "-master.volumeSizeLimitMB=1024", "-volume.max=30", "-volume.minFreeSpace=0", "-s3", "-s3.config=s3.json",
-                 "-s3.port.iceberg=0", "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
+                [WEED, f"-logdir={directory}", "server", f"-dir={directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
+                 "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024", "-volume.max=30",
+                 "-volume.minFreeSpace=0", "-s3", "-s3.config=s3.json", "-s3.port.iceberg=0", "-s3.localSocket=s3.sock",
+                 "-filer.localSocket=filer.sock",
                  *(f"-{name}={port}" for name, port in listeners.items())],
                 cwd=directory, env={"HOME": str(directory), "TMPDIR": str(directory)}, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 preexec_fn=child_setup())

@@ -187,8 +187,10 @@ class Storing(ServerCase):
     @long(covered_by="test_backups_are_listed_checked_pruned_and_restored")
     def test_memory_does_not_grow_with_the_data(self):
         for number in range(199):  # The longest chain, with a large value in each of its backups.
-            self.node.ask("SET", f"added:{number}", self.random.randbytes(500_000).hex())
-            self.tool("backup", URL)
+            self.node.ask("SET", f"added:{number}", self.random.randbytes(300_000).hex())
+            self.tool("backup", "chain")
+        for file in self.home.glob("chain/*/*"):
+            self.server.call("PUT", f"shop/{file.parent.name}/{file.name}", file.read_bytes())
         self.fill_large(300)
         for words in (["backup", URL], ["backup", URL, "--check"], ["restore", URL, "--overwrite"], ["backup", URL, "--keep", 2]):
             process, peak_kb = self.begin(*words), 0
@@ -208,7 +210,7 @@ class Faults(ServerCase):
 
         def cut_reply(request):
             status, headers, body = request.forward()
-            return status, {**headers, "content-length": len(body) + 1} if request.method != "HEAD" and status != 204 else headers, body[:-9]
+            return status, {**headers, "content-length": len(body)} if body else headers, body[:-9]
 
         def flip_bit(request):
             request.body = bytes([request.body[0] ^ 1]) + request.body[1:]
