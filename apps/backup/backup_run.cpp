@@ -198,14 +198,18 @@ bool backup_run::count_keys(size_t number) {
 }
 
 /// A scan for a prefix that hardly any key has visits each partition once.
-bool backup_run::finds_lost_partitions(const std::string& name, method& how) {
+bool backup_run::can_read_some(const std::string& name, method& how) {
   auto& survey = how.survey.emplace(nodes_, *nodes_.find_bucket(name), scan_scope{"crema:survey:*", {}, false});
   survey.accept_gaps();
   do {
-    if (!survey.next())
+    if (auto page = survey.next(); !page) {
+      why_ = page.error().text;
       return false;
+    }
   } while (survey.cursor() != "0");
-  return survey.gaps().size() < survey.bucket().partitions;
+  if (survey.gaps().size() == (survey.bucket().one_partition ? 1 : survey.bucket().partitions))
+    why_ = survey.gaps().begin()->second;
+  return why_.empty();
 }
 
 bool backup_run::look_for_sharding(const std::string& name, std::optional<saved_bucket>& sharded) {
@@ -232,6 +236,9 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
     why_ = nodes_.why();
     return outcome::unreadable;
   }
+  if (how.by_snapshots && !how.survey && !wait_until_served(nodes_, bucket.name()) &&
+      !can_read_some(bucket.name(), how))
+    return outcome::unreadable;
   part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name(), bucket.whole};
   auto is_writable = true;
   auto end_part = [&] {
@@ -256,9 +263,9 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   std::optional<saved_bucket> sharded;
   if (order.one_partition && (is_set_back || !how.by_snapshots) && !look_for_sharding(bucket.name(), sharded))
     return outcome::stopped;
-  auto can_read_some = is_unreadable && !is_set_back && how.by_snapshots && !order.one_partition && !how.survey &&
-                       finds_lost_partitions(bucket.name(), how);
-  if (is_set_back || sharded || can_read_some) {
+  auto may_have_lost_some =
+      is_unreadable && how.by_snapshots && !order.one_partition && !how.survey && !std::exchange(how.has_failed, true);
+  if (is_set_back || sharded || may_have_lost_some) {
     looked_at_ = looked_at_before;
     if (!discard_parts(bucket))
       return outcome::stopped;
@@ -268,6 +275,8 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
       bucket = std::move(*sharded);
       chains_[number].clear();
     }
+    if (may_have_lost_some && !is_set_back) // The next try looks at once for the partitions that are left.
+      nodes_.shorten_patience(patience_after_gap);
     return outcome::try_again;
   }
   bucket.keys = saver.keys();

@@ -49,6 +49,7 @@ private:
   struct method {
     bool by_snapshots = false;
     std::optional<bucket_scan> survey; ///< Has found the partitions of a strong bucket that cannot be read.
+    bool has_failed = false;
   };
   enum class outcome : uint8_t { saved, try_again, unreadable, stopped };
 
@@ -63,7 +64,8 @@ private:
   bool save_bucket(size_t number);
   /// Keeps nothing of a try that is to be repeated, since a later one reads the bucket as of another moment.
   outcome try_bucket(size_t number, method& how);
-  bool finds_lost_partitions(const std::string& name, method& how);
+  /// Fills `how.survey` for a strong bucket. @returns false if no partition is served.
+  bool can_read_some(const std::string& name, method& how);
   bool discard_parts(saved_bucket& bucket);
   /// Counts the keys of a bucket with a gap, of which some come from earlier backups.
   bool count_keys(size_t number);

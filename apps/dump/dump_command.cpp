@@ -141,8 +141,12 @@ private:
       if (!out_.write(select))
         return false;
     }
-    auto lost_keys = bucket.strong && !o_.is_limited() ? find_lost_keys(nodes_, bucket) : "";
     bucket_scan scan{nodes_, bucket, {o_.match, o_.group, o_.reachable}, cursor_};
+    std::string lost_keys;
+    if (bucket.strong && !o_.is_limited() && wait_until_served(nodes_, bucket.name))
+      lost_keys = find_lost_keys(nodes_, bucket);
+    else if (bucket.strong && !o_.is_limited())
+      scan.accept_gaps();
     auto whole = dump_pages(scan);
     auto covered = scan.covered();
     if (!lost_keys.empty())

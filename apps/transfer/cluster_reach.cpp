@@ -98,6 +98,20 @@ std::optional<nlohmann::json> current_status(pipeline& nodes) {
   }
 }
 
+bool wait_until_served(pipeline& nodes, const std::string& bucket) {
+  auto is_stalled = [&bucket](const nlohmann::json& x) {
+    return text_in(x, "bucket") == bucket && !text_in(x, "without_quorum").empty();
+  };
+  for (auto end = std::chrono::steady_clock::now() + nodes.patience();; std::this_thread::sleep_for(between_polls)) {
+    auto status = nodes.ask_status().value_or(nlohmann::json::object()); // The next request reports a failure.
+    const auto& strong = list_in(status, "strong");
+    if (interrupted() || std::none_of(strong.begin(), strong.end(), is_stalled))
+      return true;
+    if (std::chrono::steady_clock::now() > end)
+      return false;
+  }
+}
+
 std::optional<coverage> prepare_quorum_reads(pipeline& nodes, const std::string& bucket) {
   auto status = nodes.ask_status();
   if (!status)

@@ -18,6 +18,10 @@ std::vector<std::string> members_down(const nlohmann::json& status);
 /// Why the node of this status may not know the newest buckets, users and settings; empty if it does.
 std::string why_outdated(const nlohmann::json& status);
 
+/// Waits until all partitions of a strong bucket are served. A request would wait for a primary for seconds, however
+/// short the patience is. @returns false if the patience has ended first.
+bool wait_until_served(pipeline& nodes, const std::string& bucket);
+
 /// For nodes or users without KV.SCAN: makes sure that the bucket's own read quorum sees all earlier writes, or says
 /// that it may not. Waits for a sync point if that quorum does not meet every write quorum.
 /// @returns nothing if no node answers.
