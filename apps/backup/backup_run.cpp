@@ -123,15 +123,12 @@ bool backup_run::choose_buckets(const nlohmann::json& status) {
   return true;
 }
 
-/// Else each key would be a failure of its own. A bucket that is not served is no obstacle here.
+/// Else each key would be a failure of its own. The wrong option keeps the command from waiting for a replica.
 bool backup_run::may_read_all() {
   const auto* chosen = o_.buckets.empty() ? nullptr : nodes_.find_bucket(o_.buckets.front());
   auto is_selected = chosen == nullptr || nodes_.select(chosen->name);
-  auto replies = is_selected ? nodes_.ask_all({{"KV.VERSION", "-"}}, false) : std::nullopt;
-  if (replies && replies->empty())
-    return true;
-  const auto* tried = replies ? &replies->front() : nullptr;
-  if (tried == nullptr)
+  auto tried = is_selected ? nodes_.ask({"KV.VERSION", "-", "?"}) : std::nullopt;
+  if (!tried)
     why_ = nodes_.why();
   else if (tried->text.find("unknown command") != std::string::npos)
     why_ = "a node is of an older release, which has no KV.VERSION (allowed: after an upgrade of all nodes)";

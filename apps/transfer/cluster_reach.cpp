@@ -107,7 +107,8 @@ bool wait_until_served(pipeline& nodes, const std::string& bucket) {
     const auto& strong = list_in(status, "strong");
     if (interrupted() || std::none_of(strong.begin(), strong.end(), is_stalled))
       return true;
-    if (std::chrono::steady_clock::now() > end)
+    auto has_given_up = nodes.patience() <= patience_after_gap && !why_outdated(status).empty();
+    if (has_given_up || std::chrono::steady_clock::now() > end)
       return false;
   }
 }

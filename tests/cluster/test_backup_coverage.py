@@ -181,6 +181,16 @@ class StaleNodes(CoverageCase):
 
 
 class LostBuckets(CoverageCase):
+    def test_a_run_begins_although_db_0_is_not_served(self):
+        cluster = self.cluster(buckets=[{"name": "default", "db": 0, "mode": "strong"}, LEADERLESS[1]], partitions=8)
+        node = cluster["n1"]
+        self.put(node, 1, named("k"))
+        for name in ("n2", "n3"):
+            cluster[name].kill()
+            cluster.wait_down(name, SETTLES)
+        told = self.backup([node], "--timeout", 1, code=1)
+        self.assertEqual((told["state"], [b["keys"] for b in told["buckets"]]), ("partial", [0, 40]))
+
     def test_the_other_buckets_and_partitions_are_saved(self):
         buckets = [{"name": "default", "db": 0, "n": 1, "r": 1, "w": 1}, {"name": "cache", "db": 1, "mode": "strong", "n": 1},
                    {"name": "jobs", "db": 2, "mode": "strong", "transactions": "bucket", "n": 1},
