@@ -12,12 +12,6 @@ namespace {
 /// Enough to tell keys apart that are 64 bytes longer than this one.
 size_t halvings_near(const std::string& key) { return 8 * (key.size() + 64); }
 
-rocksdb::ReadOptions ending_at(const rocksdb::Slice& bound) {
-  rocksdb::ReadOptions options;
-  options.iterate_upper_bound = &bound;
-  return options;
-}
-
 /// The average of two keys, read as fractions in base 256. It is one byte longer than the longer of them.
 std::string midpoint(std::string low, std::string high) {
   auto size = std::max(low.size(), high.size()) + 1;
@@ -39,8 +33,24 @@ std::string midpoint(std::string low, std::string high) {
 
 } // namespace
 
-rocksdb::Status damaged_reader::walk(const rocksdb::ReadOptions& options, const std::string& first,
-                                     const visitor& visit) const {
+damaged_reader::damaged_reader(database& db, column_family which) : db_(db), family_(db.families[which]) {
+  rocksdb::ColumnFamilyMetaData data;
+  db_.db->GetColumnFamilyMetaData(family_, &data);
+  for (const auto& level : data.levels)
+    for (const auto& file : level.files)
+      files_[file.file_number] = {file.smallestkey, file.largestkey + '\0'};
+}
+
+rocksdb::Status damaged_reader::walk(const std::string& first, const std::string& end, const visitor& visit) const {
+  rocksdb::Slice bound{end};
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &bound;
+  // A seek reads the first block of each file of level 0, even of one that begins behind the end.
+  options.table_filter = [&](const rocksdb::TableProperties& x) {
+    auto file = files_.find(x.orig_file_number);
+    return only_file_ != 0 ? x.orig_file_number == only_file_
+                           : file == files_.end() || file->second.begin()->first < end;
+  };
   rocksdb::Status fault;
   std::unique_ptr<rocksdb::Iterator> it;
   {
@@ -60,18 +70,20 @@ rocksdb::Status damaged_reader::walk(const rocksdb::ReadOptions& options, const 
 }
 
 /// A walk that ends before a damaged value or file does not read it. So the beginning is found by halving.
-std::pair<std::string, std::string> damaged_reader::find_damage(std::string first, const visitor& visit) const {
-  auto high = after_all_keys();
+std::pair<std::string, std::string> damaged_reader::find_damage(std::string first, std::string high,
+                                                                const visitor& visit) const {
   auto goes_on = true;
   auto take = [&](std::string_view key, std::string_view value) {
     first.assign(key).push_back('\0');
     return goes_on = visit(key, value);
   };
-  for (auto left = halvings_near(first); left > 0 && goes_on; --left) {
+  for (auto left = halvings_near(first); left > 0; --left) {
     auto key = midpoint(first, high);
     if (key <= first || high <= key)
       break;
-    auto is_sound = walk(ending_at(key), std::string{first}, take).ok();
+    auto is_sound = walk(std::string{first}, key, take).ok();
+    if (!goes_on)
+      return {first, first};
     (is_sound ? first : high) = key;
   }
   return {std::move(first), end_of_damage(high)};
@@ -80,9 +92,7 @@ std::pair<std::string, std::string> damaged_reader::find_damage(std::string firs
 /// Tries ever shorter prefixes of `bad`, and then halves the last step. A probe that meets another error is behind this
 /// damage: the keys in between are sound.
 std::string damaged_reader::end_of_damage(const std::string& bad) const {
-  auto error_at = [this](const std::string& key) {
-    return walk(ending_at(key + '\0'), key, [](auto, auto) { return false; });
-  };
+  auto error_at = [this](const std::string& key) { return walk(key, key + '\0', [](auto, auto) { return false; }); };
   auto error = error_at(bad);
   if (error.ok()) // A damaged large value covers only its own key.
     return bad;
@@ -102,29 +112,28 @@ std::string damaged_reader::end_of_damage(const std::string& bad) const {
 
 void damaged_reader::visit_keys_of_files(const key_ranges& within, size_t per_vnode_max,
                                          const std::function<void(std::string_view key)>& visit) const {
-  rocksdb::ColumnFamilyMetaData data;
-  db_.db->GetColumnFamilyMetaData(family_, &data);
-  for (const auto& level : data.levels)
-    for (const auto& file : level.files)
-      for (const auto& [first, end] : within.common_with({file.smallestkey, file.largestkey + '\0'})) {
-        rocksdb::Slice bound{end};
-        auto options = ending_at(bound);
-        options.table_filter = [&file](const rocksdb::TableProperties& x) {
-          return x.orig_file_number == file.file_number;
-        };
-        std::string vnode;
-        size_t visited = 0;
-        auto take = [&](std::string_view key, std::string_view) {
-          auto is_same = key.substr(0, vnode_prefix_bytes) == vnode;
-          visited = is_same ? visited + 1 : 1;
-          vnode = key.substr(0, vnode_prefix_bytes);
-          visit(key);
-          return visited < per_vnode_max;
-        };
-        // An error ends the list of the damaged file, whose keys in this range are lost in any case.
-        for (auto next = first; next < end && walk(options, next, take).ok() && visited == per_vnode_max; visited = 0)
-          next = prefix_end(vnode).value_or(end);
+  auto one = *this;
+  for (const auto& [number, spanned] : files_)
+    for (const auto& [first, end] : within.common_with(spanned)) {
+      one.only_file_ = number;
+      std::string next = first, vnode;
+      size_t visited = 0;
+      auto take = [&](std::string_view key, std::string_view) {
+        visited = key.substr(0, vnode_prefix_bytes) == vnode ? visited + 1 : 1;
+        vnode = key.substr(0, vnode_prefix_bytes);
+        visit(key);
+        next = visited < per_vnode_max ? std::string{key} + '\0' : prefix_end(vnode).value_or(after_all_keys());
+        return visited < per_vnode_max;
+      };
+      while (next < end) {
+        auto is_sound = one.walk(std::string{next}, end, take).ok();
+        if (is_sound && visited < per_vnode_max)
+          break;
+        if (!is_sound)
+          next = std::max(one.find_damage(next, end, take).second, next);
+        visited = 0;
       }
+    }
 }
 
 } // namespace crema::storage

@@ -7,6 +7,7 @@
 #include "storage/rocksdb_open.hpp"
 
 #include <functional>
+#include <map>
 
 namespace crema::storage {
 
@@ -16,15 +17,19 @@ public:
   /// Above the keys of every column family: no bucket has this id.
   static std::string after_all_keys() { return std::string(vnode_prefix_bytes + 1, '\xff'); }
 
-  damaged_reader(database& db, column_family which) : db_(db), family_(db.families[which]) {}
+  damaged_reader(database& db, column_family which);
 
   /// Visits the entries from `first` on until `visit` returns false. It stops at the first error, like a
   /// checked_iterator, but leaves the database open for further reads.
-  rocksdb::Status walk(const std::string& first, const visitor& visit) const { return walk({}, first, visit); }
+  rocksdb::Status walk(const std::string& first, const visitor& visit) const {
+    return walk(first, after_all_keys(), visit);
+  }
 
   /// The first and the end of a range that holds the damage at which a walk from `first` fails. The entries in front of
-  /// it, if there are any, are visited.
-  std::pair<std::string, std::string> find_damage(std::string first, const visitor& visit) const;
+  /// it, if there are any, are visited. The range is empty if `visit` has returned false.
+  std::pair<std::string, std::string> find_damage(const std::string& first, const visitor& visit) const {
+    return find_damage(first, after_all_keys(), visit);
+  }
 
   /// Visits the keys that single table files show in these ranges, up to `per_vnode_max` for each file and vnode. Only
   /// a lookup can tell whether a damaged file has a newer record of such a key.
@@ -32,11 +37,14 @@ public:
                            const std::function<void(std::string_view key)>& visit) const;
 
 private:
-  rocksdb::Status walk(const rocksdb::ReadOptions& options, const std::string& first, const visitor& visit) const;
+  rocksdb::Status walk(const std::string& first, const std::string& end, const visitor& visit) const;
+  std::pair<std::string, std::string> find_damage(std::string first, std::string high, const visitor& visit) const;
   std::string end_of_damage(const std::string& bad) const;
 
   database& db_;
   rocksdb::ColumnFamilyHandle* family_;
+  std::map<uint64_t, key_ranges> files_; // The keys that each table file spans, by its number.
+  uint64_t only_file_ = 0;               // 0: all are read.
 };
 
 } // namespace crema::storage

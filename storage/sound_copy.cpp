@@ -55,13 +55,13 @@ private:
     };
     auto take = [&](std::string_view key, std::string_view value) {
       next.assign(key).push_back('\0');
-      return put(which, key, value);
+      return put(which, key, value) && !can_free_space();
     };
     while (next < after_all_keys) {
       if (can_free_space())
         CREMA_CHECK(consume_files_before(next));
       auto began = next;
-      auto outcome = original.walk(began, [&](auto key, auto value) { return take(key, value) && !can_free_space(); });
+      auto outcome = original.walk(began, take);
       CREMA_CHECK(failure_);
       if (outcome.ok() && !can_free_space())
         break;
@@ -73,6 +73,8 @@ private:
         return fail(damage_error(from_.path, "the node's own records are unreadable: " + outcome.ToString()));
       std::tie(began, next) = original.find_damage(began, take);
       CREMA_CHECK(failure_);
+      if (began == next)
+        continue;
       if (auto vnode = began.substr(0, vnode_prefix_bytes); ++ranges_by_vnode[vnode] > ranges_of_vnode_max)
         next = std::max(next, prefix_end(vnode).value_or(after_all_keys));
       lost.add(began, next);

@@ -17,7 +17,10 @@ namespace {
 /// The first few ranges of keys, for the log.
 std::string keys_in_words(const key_ranges& lost, const protocol::key_remnants& remnants) {
   constexpr size_t named_max = 3, key_bytes = 60;
-  auto shown = [](const std::string& point) { return '"' + printable(point.substr(1, key_bytes)) + '"'; };
+  auto shown = [](const std::string& point) { // The bounds come from halving, which leaves a tail of these bytes.
+    auto key = point.substr(1, key_bytes);
+    return '"' + printable(key.substr(0, key.find_last_not_of(std::string_view{"\0\xff", 2}) + 1)) + '"';
+  };
   auto keys = lost.common_with(protocol::all_points(protocol::key_tag));
   std::vector<std::string> parts;
   for (auto x = keys.begin(); x != keys.end() && parts.size() < named_max; ++x)

@@ -245,16 +245,27 @@ TEST_F(SoundCopy, DamageAtTheBeginningOfSeveralBucketsCostsNoKeyBetweenThem) {
   EXPECT_EQ(lost_keys(), std::set<std::string>{"0" + name(0)});
 }
 
+TEST_F(SoundCopy, ABadFirstBlockCostsNothingInFrontOfItsFile) {
+  change([this](write_batch& batch) { put(batch, {1, 3}, name(5), 100); });
+  change([](write_batch&) {});
+  auto made = copy_after([this](const fs::path& db) { flip_stored(db, model[{{1, 3}, name(5)}].substr(50, 30)); });
+  EXPECT_EQ(made.value().damaged_vnodes, 1U);
+  EXPECT_EQ(lost_keys(), std::set<std::string>{"3" + name(5)});
+}
+
 TEST_F(SoundCopy, KeysOfOtherFilesSurviveInTheRangeOfABadBlock) {
   change([this](write_batch& batch) {
     for (auto i : {size_t{2}, keys - 2})
       put(batch, {1, 1}, name(i), 100);
   });
   change([](write_batch&) {});
-  ASSERT_TRUE(copy_after([this](const fs::path& db) { flip_stored(db, model[{{1, 1}, name(2)}].substr(50, 30)); }));
+  ASSERT_TRUE(copy_after([this](const fs::path& db) {
+    for (size_t i : {2, 10}) // The second is in a file whose later keys lie in the range of the first.
+      flip_stored(db, model[{{1, 1}, name(i)}].substr(50, 30));
+  }));
   auto lost = lost_keys();
-  EXPECT_EQ(lost.count("1" + name(2)), 1U);
-  EXPECT_LT(lost.size(), keys / 4) << "deleted keys, and a few that the filter lets through";
+  EXPECT_EQ(lost.count("1" + name(2)) + lost.count("1" + name(10)), 2U);
+  EXPECT_LT(lost.size(), keys / 4) << "one block, and a few keys that the filter lets through";
 }
 
 TEST_F(SoundCopy, AVnodeLearnsWhereItsLogResumes) {
