@@ -384,12 +384,19 @@ result<void> refill::join_into_copy(const held_vnode& at, held_vnode& copy, cons
   // First what the copy alone has: what follows adds keys to it.
   CREMA_CHECK(join_keys(mine, only_mine, at, copy, outcome, answer));
   CREMA_CHECK(join_keys(theirs, {}, at, copy, outcome, answer));
-  auto missing = at.node.clock().missing_from(copy.node.clock());
+  // The next source of a vnode that stays damaged must have all trimmed dots, so these must not become more.
+  auto described = copy.node.clock();
+  if (!outcome.lost.empty())
+    described.subtract(copy.trimmed);
+  dot_clock logged;
+  auto missing = at.node.clock().missing_from(described);
   auto scanned = commit_.store().scan_log(theirs, missing, [&](const dot& d, std::string_view key) {
     commit_.batch().log(mine, d, key);
+    logged.add(d);
     return true;
   });
   CREMA_CHECK(to_result(scanned));
+  copy.trimmed.subtract(logged);
   for (const auto& r : at.trimmed.missing_from(copy.node.clock()))
     copy.trimmed.add(r);
   copy.node.take_clock(at.node.clock());

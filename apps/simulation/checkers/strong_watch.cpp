@@ -37,6 +37,10 @@ public:
         logs->second[x.id] = std::move(x.clock);
     return logs->second[vnode];
   }
+  /// True from an injected loss of log entries until the node's next start has dealt with it.
+  bool is_spoiled(size_t node, vnode_id vnode) const {
+    return records_of(*w_.store(node))[vnode].losses.log_resumes.has_value();
+  }
 
 private:
   const world& w_;
@@ -60,7 +64,7 @@ void check_logs(world& w, const fault_log& faults) {
   stored_logs logs{w};
   for (const auto& [vnode, roles] : ring.roles) {
     for (auto id : roles.in_sync)
-      if (has_gap(logs.of(w.index_of(id), vnode)))
+      if (has_gap(logs.of(w.index_of(id), vnode)) && !logs.is_spoiled(w.index_of(id), vnode))
         w.report({"logs have no gaps",
                   fmt::format("{}: {} is in sync, and lacks entries", name_of(w, vnode), ring.find(id)->name),
                   w.now()});
