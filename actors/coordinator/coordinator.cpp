@@ -149,7 +149,7 @@ struct coordinator_state : request_port, listing_port {
       return then(fail(errc::no_quorum, p.why));
     auto request = clock_request{}.about(ring->epoch, vnode);
     request.version = p.version;
-    self->request(p.replicas[vnode.partition % p.replicas.size()], env->config.read_timeout, std::move(request))
+    self->request(p.replicas[vnode.partition % p.replicas.size()], env->config.read_timeout, request)
         .then(
             [then](const clock_reply& x) {
               auto clock = protocol::dot_clock::decode(x.clock);
