@@ -71,7 +71,7 @@ void check_logs(world& w, const fault_log& faults) {
     if (roles.deposed.empty() || ring.find_bucket(vnode.bucket)->durability != durability::fsync)
       continue;
     const auto& primary = logs.of(w.index_of(roles.primary), vnode);
-    if (primary.highest(roles.term) == 0)
+    if (primary.highest(roles.term) == 0 || logs.is_spoiled(w.index_of(roles.primary), vnode))
       continue;
     for (auto id : roles.in_sync)
       for (const auto& x : logs.of(w.index_of(id), vnode).ranges())
