@@ -12,8 +12,6 @@ namespace crema::cli {
 
 namespace {
 
-constexpr std::string_view bucket_rule = "bucket:";
-
 struct listed_user {
   std::string name;
   std::vector<std::string> rules; ///< The words of ACL SETUSER.
@@ -30,11 +28,19 @@ listed_user user_in(std::string_view line) {
   return words.size() < 2 ? listed_user{} : listed_user{std::string{words[1]}, {words.begin() + 2, words.end()}};
 }
 
-/// ACL LIST writes "resetbuckets" before these rules, and the commands after them, so they have no parenthesis.
-std::optional<uint16_t> db_in_rule(std::string_view rule) {
-  return rule.substr(0, bucket_rule.size()) == bucket_rule
-             ? protocol::parse_whole<uint16_t>(rule.substr(bucket_rule.size()))
-             : std::nullopt;
+/// A word such as "bucket:3", "+select|3", or "+select|3)" at the end of a selector.
+struct db_rule {
+  std::string_view prefix, suffix;
+  uint16_t db = 0;
+};
+
+std::optional<db_rule> db_rule_in(std::string_view word) {
+  auto end = word.find_last_not_of(')') + 1;
+  for (std::string_view prefix : {"bucket:", "+select|"})
+    if (word.substr(0, prefix.size()) == prefix)
+      if (auto db = protocol::parse_whole<uint16_t>(word.substr(prefix.size(), end - prefix.size())))
+        return db_rule{prefix, word.substr(end), *db};
+  return std::nullopt;
 }
 
 /// @param taken the dbs of the cluster. @returns the changes in words.
@@ -42,13 +48,15 @@ std::vector<std::string> renumber_rules(listed_user& user, const std::map<uint64
                                         const std::set<uint64_t>& taken) {
   std::vector<std::string> rules, changes;
   for (auto& rule : user.rules) {
-    auto db = db_in_rule(rule);
-    auto moved = db ? dbs.find(*db) : dbs.end();
-    if (moved != dbs.end() && moved->second != *db) {
-      rules.push_back(fmt::format("{}{}", bucket_rule, moved->second));
-      changes.push_back(fmt::format("gets db {} instead of {}, as its bucket has", moved->second, *db));
-    } else if (db && moved == dbs.end() && taken.count(*db) > 0) {
-      changes.push_back(fmt::format("loses db {}, whose bucket here is not from the backup", *db));
+    auto named = db_rule_in(rule);
+    auto moved = named ? dbs.find(named->db) : dbs.end();
+    if (moved != dbs.end() && moved->second != named->db) {
+      rules.push_back(fmt::format("{}{}{}", named->prefix, moved->second, named->suffix));
+      changes.push_back(fmt::format("gets db {} instead of {}, as its bucket has", moved->second, named->db));
+    } else if (named && moved == dbs.end() && taken.count(named->db) > 0) {
+      if (!rules.empty())
+        rules.back() += named->suffix;
+      changes.push_back(fmt::format("loses db {}, whose bucket here is not from the backup", named->db));
     } else {
       rules.push_back(std::move(rule));
     }
@@ -103,8 +111,8 @@ std::set<uint64_t> dbs_in_rules(pipeline& nodes, const backup_point& point) {
   std::set<uint64_t> dbs;
   auto add = [&dbs](std::string_view line) {
     for (auto rule : split(line))
-      if (auto db = db_in_rule(rule))
-        dbs.insert(*db);
+      if (auto named = db_rule_in(rule))
+        dbs.insert(named->db);
   };
   std::for_each(point.users.begin(), point.users.end(), add);
   if (auto told = nodes.ask({"ACL", "LIST"})) // A user who may not list the users can still restore keys.

@@ -26,6 +26,16 @@ class Users(BackupCase):
         self.assertRegex(target["n1"].ask("ACL", "LIST")[-1], rb"resetbuckets bucket:6 bucket:9 \+@all \(.*resetbuckets bucket:4 -@all")
         self.assertRegex(said, "user reports gets db 6 instead of 1.*loses db 5")
 
+    def test_rules_for_select_follow_their_bucket_too(self):
+        source = self.cluster(1, buckets=buckets("default", "stats"), partitions=8)
+        source["n1"].ask("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@read", "+select|1", "(+select|1)", "(+get +select|3)")
+        self.crema(source, "backup", "saved")
+        target = self.cluster(1, buckets=buckets("default", "payroll", None, "secrets"), partitions=8)
+        self.assertRegex(self.crema(target, "restore", source.directory / "saved")[1], "user app gets db 2 instead of 1.*loses db 3")
+        with target["n1"].client() as client:
+            client.call("AUTH", "app", "any")
+            self.assertEqual([client.call("SELECT", db) == "OK" for db in (1, 2, 3)], [False, True, False])
+
     def test_many_users_take_few_epochs(self):
         source, target = (self.cluster(1, buckets=buckets("default"), partitions=8) for _ in range(2))
         self.assertEqual(source["n1"].ask("KV.ACL", "".join(f"user u{i} on nopass ~u{i}:* +@read\n" for i in range(3000))), "OK")
