@@ -38,6 +38,25 @@ bool has_valid_scores(const collection_part& part) {
   return true;
 }
 
+/// When the last element of a part expires. Only the fields of a hash do.
+uint64_t end_of_elements(const collection_part& part) {
+  if (part.type != "hash" || (!part.commands.empty() && part.earliest_deadline() == 0))
+    return UINT64_MAX;
+  std::map<std::string_view, uint64_t> deadlines;
+  for (const auto& command : part.commands) {
+    auto at = deadline_set_by(command);
+    for (size_t i = 1; at == 0 && i < command.size(); i += 2)
+      deadlines[command[i]] = UINT64_MAX;
+    for (size_t i = 4; at != 0 && i < command.size(); ++i)
+      if (auto field = deadlines.find(command[i]); field != deadlines.end())
+        field->second = at;
+  }
+  uint64_t last = 0;
+  for (const auto& [field, at] : deadlines)
+    last = std::max(last, at);
+  return last;
+}
+
 /// Runs the commands in ARGV, each of which follows its number of words. Like a transaction, it runs none of them if
 /// the user lacks a right or the disk is full. It ends with 1 at an EXISTS that finds its key.
 constexpr const char* commands_script = R"(#!lua
@@ -84,7 +103,9 @@ bool collection_writer::take(collection_part&& part) {
     current_->report(fail("part " + std::to_string(current_->parts) + " of the collection is missing"));
     return give_up();
   }
-  if (part.expires_at > 0 && part.expires_at <= ms_since_1970()) {
+  current_->lives_until = std::max(current_->lives_until, end_of_elements(part));
+  if (auto now = ms_since_1970();
+      (part.expires_at > 0 && part.expires_at <= now) || (part.last && current_->lives_until <= now)) {
     ++expired_;
     return give_up();
   }

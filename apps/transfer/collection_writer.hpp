@@ -40,7 +40,8 @@ private:
     uint64_t parts = 0;
     on_outcome report{};
     std::optional<staged_collection> staged{};
-    bool given_up = false; ///< The remaining parts are ignored.
+    uint64_t lives_until = 0; ///< When the last of the elements so far expires.
+    bool given_up = false;    ///< The remaining parts are ignored.
   };
 
   bool take(collection_part&& part);

@@ -80,6 +80,25 @@ class Shapes(BackupCase):
             self.assertEqual([self.content(node, db) for db in range(2)], saved, words)
 
 
+class Expiry(BackupCase):
+    def test_a_hash_whose_fields_have_all_expired_replaces_no_key(self):
+        cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
+        node = cluster["n1"]
+        ends = int(time.time() * 1000 + 2500 * SLOWNESS)
+        for key, value in ("small", "v"), ("large", "v" * 700_000), ("mixed", "v" * 700_000):
+            node.ask("HSET", key, *(["lasting", 1] if key == "mixed" else []), "a", value, "b", value, "c", value)
+            self.assertEqual(node.ask("HPEXPIREAT", key, ends, "FIELDS", 3, "a", "b", "c"), [1, 1, 1])
+        self.crema(cluster, "backup", "saved")
+        self.crema(cluster, "dump", "--output", "keys.jsonl")
+        wait_until(lambda: time.time() * 1000 > ends, 10 * SLOWNESS, "the fields have expired")
+        node.ask("MSET", "small", "live", "large", "live", "mixed", "live")
+        report = json.loads(self.crema(cluster, "restore", "saved", "--overwrite", "--json")[0])
+        self.assertEqual((report["restored"], report["expired"]), (1, 2))
+        self.assertIn("2 keys have expired", self.crema(cluster, "load", "keys.jsonl")[1])
+        self.assertEqual([node.ask("MGET", "small", "large"), node.ask("HKEYS", "mixed"), node.ask("DBSIZE")],
+                         [[b"live"] * 2, [b"lasting"], 3])
+
+
 class Marks(BackupCase):
     def test_a_partial_backup_is_named_as_such_and_removes_no_key(self):
         cluster = self.cluster(buckets=buckets("spread", "other"), partitions=8)
