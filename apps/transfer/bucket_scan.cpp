@@ -2,6 +2,7 @@
 
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "base/text.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/ring/slot.hpp"
 #include "protocol/ring/write_coverage.hpp"
@@ -48,14 +49,19 @@ void bucket_scan::accept_gaps() {
 
 coverage bucket_scan::covered() const {
   auto all = covered_;
+  constexpr size_t causes_max = 8;
   std::vector<uint32_t> partitions;
-  for (const auto& [partition, why] : gaps_)
+  std::vector<std::string> causes;
+  for (const auto& [partition, why] : gaps_) {
     partitions.push_back(partition);
+    if (causes.size() <= causes_max && std::find(causes.begin(), causes.end(), why) == causes.end())
+      causes.push_back(causes.size() < causes_max ? why : "and other causes");
+  }
   if (bucket_.one_partition ? !gaps_.empty() : gaps_.size() == bucket_.partitions)
-    all.gap = "keys may be missing: " + gaps_.begin()->second;
+    all.gap = "keys may be missing: " + joined(causes, "; ");
   else if (!gaps_.empty())
     all.gap = fmt::format("keys may be missing in {} of {} partitions ({}): {}", gaps_.size(), bucket_.partitions,
-                          protocol::ranges(partitions), gaps_.begin()->second);
+                          protocol::ranges(partitions), joined(causes, "; "));
   return all;
 }
 

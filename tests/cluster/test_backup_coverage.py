@@ -191,6 +191,16 @@ class LostBuckets(CoverageCase):
         told = self.backup([node], "--timeout", 1, code=1)
         self.assertEqual((told["state"], [b["keys"] for b in told["buckets"]]), ("partial", [0, 40]))
 
+    def test_a_mark_names_each_node_that_is_down(self):
+        cluster = self.cluster(5, buckets=[{"name": "default", "db": 0, "mode": "strong", "n": 1}], partitions=16)
+        self.put(cluster["n1"], 0, named("k"))
+        for name in ("n2", "n3"):
+            cluster[name].kill()
+        for name in ("n2", "n3"):
+            cluster.wait_down(name, SETTLES)
+        errors = self.dumped([cluster["n1"]], "--timeout", 1, code=1)[1]
+        self.assertEqual([name for name in ("n1", "n2", "n3", "n4") if name in errors], ["n2", "n3"], errors)
+
     def test_the_other_buckets_and_partitions_are_saved(self):
         buckets = [{"name": "default", "db": 0, "n": 1, "r": 1, "w": 1}, {"name": "cache", "db": 1, "mode": "strong", "n": 1},
                    {"name": "jobs", "db": 2, "mode": "strong", "transactions": "bucket", "n": 1},
