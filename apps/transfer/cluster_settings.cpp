@@ -109,6 +109,27 @@ result<void> save_shared_budget(pipeline& nodes, cluster_settings& saved) {
   return {};
 }
 
+/// For a user who may not run KV.TOPOLOGY. A strong db without a budget of its own shows the shared one, if any.
+result<void> save_shared_budget_by_config(pipeline& nodes, cluster_settings& saved) {
+  CREMA_TRY(auto told, ask_or_fail(nodes, {"KV.STATUS"}));
+  auto status = parse_json(told.text);
+  nlohmann::json lowest;
+  for (const auto& b : config::list_in(status, "buckets"))
+    if (config::text_in(b, "mode") == "strong" && (b.contains("maxmemory_shared") || !b.contains("maxmemory")) &&
+        (lowest.is_null() || config::number_in(b, "db") < config::number_in(lowest, "db")))
+      lowest = b;
+  if (lowest.is_null())
+    return {};
+  if (!nodes.select(config::text_in(lowest, "name")))
+    return fail(nodes.why());
+  for (const std::string name : {protocol::setting::maxmemory, protocol::setting::maxmemory_policy}) {
+    CREMA_TRY(auto value, read_setting(nodes, name));
+    if (!value.empty())
+      saved.others[name] = std::move(value);
+  }
+  return {};
+}
+
 /// The policy comes first, so that a full cache refuses no write in between.
 result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                                    std::vector<std::string>& notes) {
@@ -159,8 +180,11 @@ std::vector<failure> save_cluster_settings(pipeline& nodes, cluster_settings& sa
     saved.libraries = std::move(*libraries);
   else
     note("function libraries are", libraries.error());
-  if (auto done = save_shared_budget(nodes, saved); !done)
-    note("maxmemory is", done.error());
+  auto budget = save_shared_budget(nodes, saved);
+  if (!budget && budget.error().why != errc::shutting_down)
+    budget = save_shared_budget_by_config(nodes, saved);
+  if (!budget)
+    note("maxmemory is", budget.error());
   auto events = read_setting(nodes, events_setting);
   if (!events) { // The user may not call CONFIG GET.
     note(std::string{events_setting} + " is", events.error());

@@ -119,6 +119,19 @@ class ServeTools(ClusterCase):
         nodes.wait_safe()
         self.assertEqual(self.crema(first, "get", "k", "--address", first.address, "--cacert", "tls/ca.crt"), "v\n")
 
+    def test_a_user_who_may_only_read_saves_the_shared_budget(self):
+        node = Served(self).add().start().wait_ready()
+        rights = "+@read +select +info +kv.ready +kv.status +kv.events +acl|list +config|get +function|list"
+        self.assertEqual(node.ask("ACL", "SETUSER", "backup", "on", ">secret", "~*", *rights.split()), "OK")
+        saved, expected = self.directory() / "saved", {}
+        for number, (name, value) in enumerate([("maxmemory-policy", "allkeys-lru"), ("maxmemory", "9000000")], 1):
+            self.assertEqual(node.ask("CONFIG", "SET", name, value), "OK")
+            expected[name] = value
+            self.crema(node, "backup", saved, "--address", f"redis://backup:secret@{node.address}")
+            point = json.loads((saved / f"{number:04}" / "backup.json").read_text())
+            self.assertEqual(point.get("refused", []), [])
+            self.assertLessEqual(expected.items(), {x["name"]: x["value"] for x in point["script_times"]}.items())
+
     def test_a_detached_copy_runs_beside_its_original(self):
         nodes, copies = self.three(), Served(self)
         self.assertEqual(nodes.running()[0].ask("SET", "k", "original"), "OK")
