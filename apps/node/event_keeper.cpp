@@ -1,5 +1,6 @@
 #include "apps/node/event_keeper.hpp"
 
+#include "config/json_text.hpp"
 #include "storage/files.hpp"
 #include "storage/history_file.hpp"
 
@@ -38,6 +39,15 @@ void event_keeper::save() {
   auto written = storage::write_file_atomically(path_, events_->json() + "\n");
   if (!std::exchange(has_failed_, !written.ok()) && has_failed_)
     log_.warn("{}, so a restart may forget the newest events", written.error);
+}
+
+result<void> forget_backups(const std::string& data_dir) {
+  auto path = data_dir + "/" + storage::events_file_name;
+  auto tree = parse_json(storage::read_file(path).bytes.value_or("")); // A node forgets a file that it cannot read.
+  if (!tree.is_object() || tree.erase("backup") == 0)
+    return {};
+  auto written = storage::write_file_atomically(path, json_text(tree) + "\n");
+  return written.ok() ? result<void>{} : fail(written.error);
 }
 
 } // namespace crema

@@ -33,4 +33,7 @@ private:
   config::job_thread writer_{"crema-events"};
 };
 
+/// Removes the record of the last backup from a copy of a data directory, since the backups are those of the original.
+result<void> forget_backups(const std::string& data_dir);
+
 } // namespace crema

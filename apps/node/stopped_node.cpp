@@ -1,5 +1,6 @@
 // Changes to the data directory of a node that does not run: `crema detach` and `crema rebuild`.
 #include "actors/node/node_setup.hpp"
+#include "apps/node/event_keeper.hpp"
 #include "apps/node/join.hpp"
 #include "apps/node/run_node.hpp"
 #include "apps/node/start_checks.hpp"
@@ -33,6 +34,8 @@ std::string detach_copy(const config::cluster_config& file, const std::string& n
   if (auto failed = make_own_cluster(*store.opened, config, old_cluster); !failed.empty())
     return failed;
   store.opened.reset();
+  if (auto forgotten = forget_backups(data_dir); !forgotten)
+    return forgotten.error().text;
   auto shape = kept_shape(data_dir);
   if (shape.error.empty() && shape.shape) { // It joined the original while that ran.
     auto parsed = config::parse_shape(*shape.shape, data_dir + "/joined.json");

@@ -2,6 +2,7 @@
 
 #include "actors/interfaces.hpp"
 #include "actors/node/node_setup.hpp"
+#include "apps/node/event_keeper.hpp"
 #include "apps/serve/named_node.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "base/text.hpp"
@@ -74,6 +75,7 @@ result<std::string> detach_directory(const std::string& dir, const std::vector<s
   if (auto why = make_own_cluster(*store.opened, copy, who.cluster); !why.empty())
     return fail(why);
   store.opened.reset();
+  CREMA_CHECK(forget_backups(data_dir));
   if (auto done = opened.opened->become(who.cluster); !done.ok())
     return fail(done.error);
   record.members = std::move(others);

@@ -73,7 +73,7 @@ class ServeTools(ClusterCase):
             self.assert_error(client.call("KV.ACL", "", "DROP"), "NOPERM")
 
     def test_config_check_agrees_with_a_start_and_writes_nothing(self):
-        node = Served(self).add()
+        node = Served(self).add().start().wait_ready()
 
         def check(*options, code=0):
             before = snapshot(node.cwd)
@@ -135,6 +135,7 @@ class ServeTools(ClusterCase):
     def test_a_detached_copy_runs_beside_its_original(self):
         nodes, copies = self.three(), Served(self)
         self.assertEqual(nodes.running()[0].ask("SET", "k", "original"), "OK")
+        self.assertEqual(nodes.running()[0].ask("KV.EVENTS", "BACKUP", "complete"), "OK")
         names = [node.status()["node"] for node in nodes]
         for node in nodes:
             node.terminate()
@@ -147,5 +148,6 @@ class ServeTools(ClusterCase):
             copy.start()
         copy = copies.wait_safe().running()[0]
         self.wait_value(copy, "k", b"original")
+        self.assertEqual(["backup" in x.status() for x in (nodes.running()[0], copy)], [True, False])
         self.assertEqual(copy.ask("SET", "k", "copy"), "OK")
         self.wait_value(nodes.wait_safe().running()[0], "k", b"original")
