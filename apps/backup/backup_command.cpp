@@ -10,6 +10,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include <iostream>
+
 #include <sys/stat.h>
 
 namespace crema::cli {
@@ -32,6 +34,12 @@ int make_backup(const backup_options& options) {
       summary.errors.add("the backup is saved, but older ones were not removed: " + spared.error().text);
   }
   auto code = report_run(options, summary);
+  // A job for some buckets must not hide that the job for the others fails.
+  if (!options.buckets.empty() && (summary.point.number == 0 || !summary.point.left_out.empty())) {
+    if (options.late_after_s)
+      std::cerr << "--late-after has no effect, because the cluster's status shows only runs that have all buckets\n";
+    return code;
+  }
   report_outcome(options.nodes,
                  !summary.point.complete      ? backup_outcome::failed
                  : summary.point.is_partial() ? backup_outcome::partial

@@ -61,6 +61,16 @@ class LastBackup(BackupCase):
         self.crema(cluster, "backup", "backups")
         self.wait_for(cluster, late_after_ms=8 * 86400 * 1000)
 
+    def test_a_run_that_leaves_out_buckets_clears_no_warning(self):
+        cluster = self.cluster(1)
+        self.crema(cluster, "backup", "backups", "--late-after", "1s")
+        self.crema(cluster, "backup", cluster.file, code=1)
+        self.wait_for(cluster, failed=True, late=True)
+        self.assertIn("has no effect", self.crema(cluster, "backup", "backups", "--bucket", "carts", "--late-after", "8d")[1])
+        self.wait_for(cluster, failed=True, late=True)
+        self.crema(cluster, "backup", "backups", "--bucket", "carts,default")
+        self.wait_for(cluster, outcome="complete", failed=False)
+
     def test_a_backup_succeeds_if_it_may_not_report(self):
         cluster = self.cluster(1)
         node = cluster["n1"]
