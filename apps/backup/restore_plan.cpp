@@ -6,6 +6,7 @@
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
+#include "protocol/ring/ring.hpp"
 #include "protocol/ring/zone_copies.hpp"
 
 #include <fmt/format.h>
@@ -163,6 +164,11 @@ private:
     if (auto before = number_in(saved.settings, "db"); db != before && name == saved.name())
       note += fmt::format("{}it is db {} here, and was db {}", note.empty() ? "" : "; ", db, before);
     result.steps.push_back({&saved, name, nullptr, std::move(note), db, shards});
+    const auto& shared = point_.settings.others;
+    auto found = shared.find(protocol::setting::maxmemory);
+    auto was_shared = found != shared.end() && found->second == text_in(saved.settings, "maxmemory");
+    if (name == saved.name() && !was_shared && number_in(there.settings, "maxmemory") == 0)
+      result.steps.back().absent_budget = number_in(saved.settings, "maxmemory");
   }
 
   /// Applications select such a number to find a bucket of the backup, so no other one may get it.

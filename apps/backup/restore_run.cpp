@@ -399,6 +399,12 @@ void restore_run::set_budgets() {
       changes.push_back({{"set-bucket", {{"name", step.into}, {"maxmemory", bytes}}}});
   if (!change_buckets(changes))
     failures_.add("maxmemory was not restored: set it with `crema ctl bucket set`");
+  // A killed restore leaves such a bucket, but so may an operator, whose keys a budget would evict.
+  for (const auto& step : plan_.steps)
+    if (step.absent_budget > 0)
+      std::cerr << fmt::format("warning: bucket {0} has no budget here; to give it that of the backup: crema ctl "
+                               "bucket set {0} maxmemory={1} maxmemory_policy={2}\n",
+                               step.into, step.absent_budget, text_in(step.saved->settings, "maxmemory_policy"));
 }
 
 bool restore_run::change_buckets(const nlohmann::json& changes) const {

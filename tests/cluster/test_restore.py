@@ -58,6 +58,16 @@ class Shapes(BackupCase):
         self.assertEqual({x["name"]: x["transactions"] for x in target["n1"].status()["buckets"]}, {"shop": "slot", "copy": "bucket"})
         self.check_filled(target["n1"], 100)
 
+    def test_a_bucket_that_lacks_its_budget_is_named_with_the_cure(self):
+        source = self.cluster(1, buckets=buckets("cache", mode="strong", maxmemory=1 << 22, maxmemory_policy="allkeys-lru"), partitions=8)
+        self.crema(source, "backup", "saved")
+        target = self.cluster(1, buckets=buckets("cache", mode="strong"), partitions=8)
+        restore = ("restore", source.directory / "saved", "--quiet")
+        cure = self.crema(target, *restore)[1].partition("crema ctl ")[2].split()
+        self.assertEqual(target["n1"].ctl(*cure).returncode, 0, cure)
+        self.assertEqual(target["n1"].status()["buckets"][0]["maxmemory"], 1 << 22)
+        self.assertEqual(self.crema(target, *restore)[1], "")
+
     def test_all_siblings_come_back_also_beyond_the_limit_for_clients(self):
         kinds = [{"name": mode, "db": db, "mode": mode, "conflict": "siblings"} for db, mode in enumerate(("eventual", "causal"))]
         cluster = self.cluster(buckets=kinds, partitions=8)
