@@ -124,8 +124,7 @@ uint64_t backup_point::bytes() const {
 }
 
 bool backup_point::is_partial() const {
-  return !gaps.empty() || std::any_of(buckets.begin(), buckets.end(),
-                                      [](const auto& b) { return b.missing > 0 || !b.covered.gap.empty(); });
+  return !gaps.empty() || std::any_of(buckets.begin(), buckets.end(), [](const auto& b) { return b.is_partial(); });
 }
 
 std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket) {

@@ -38,6 +38,8 @@ struct saved_bucket {
 
   /// True if a key that the backup lacks may have existed when it began.
   bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }
+  /// True if it lacks more than the last writes of nodes that were down, so that its run has failed.
+  bool is_partial() const { return missing > 0 || !covered.gap.empty(); }
   std::string name() const;
   bool is_called(const std::string& name_or_db) const;
   /// The settings that decide how its keys are saved: "eventual, siblings", "strong, transactions: slot".

@@ -42,6 +42,15 @@ const backup_point* newest_for(const archive& backups, const std::string& bucket
   return found != all.rend() ? &*found : backups.newest_complete();
 }
 
+/// @param bucket empty: all of the cluster.
+bool may_lack_keys(const backup_point& x, const std::string& bucket) {
+  if (bucket.empty())
+    return !x.left_out.empty() ||
+           std::any_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return b.may_lack_keys(); });
+  const auto* saved = x.find_bucket(bucket);
+  return saved == nullptr || saved->may_lack_keys();
+}
+
 } // namespace
 
 restore_run::restore_run(const restore_options& o, archive& backups)
@@ -213,7 +222,7 @@ bool restore_run::can_make_exact(const nlohmann::json& status) {
   for (auto& step : plan_.steps) {
     if (!step.create.is_null())
       continue;
-    if (step.saved->may_lack_keys())
+    if (step.saved->is_partial())
       return refuse(fmt::format("backup {} may lack keys of bucket {}, which --exact would remove; nothing was changed "
                                 "(allowed: --overwrite, or --at a whole backup)",
                                 point_->number, step.saved->name()));
@@ -287,15 +296,19 @@ void restore_run::tell_plan() const {
 }
 
 void restore_run::tell_marks() const {
-  auto marks = marks_of(*point_, o_.bucket);
-  for (const auto& mark : marks)
+  for (const auto& mark : marks_of(*point_, o_.bucket))
     std::cerr << fmt::format("warning: backup {} ({}): {}\n", point_->number, state_of(*point_), harmless(mark));
-  auto is_unmarked = [this](const backup_point& x) {
-    return x.complete && x.number < point_->number && (o_.bucket.empty() || x.find_bucket(o_.bucket) != nullptr) &&
-           marks_of(x, o_.bucket).empty();
+  for (const auto& step : plan_.steps)
+    if (const auto& lacking = step.saved->covered.lacking; o_.exact && step.create.is_null() && !lacking.empty())
+      std::cerr << fmt::format("warning: in bucket {}, --exact also discards the earlier writes that only {} had\n",
+                               step.into, harmless(joined({lacking.begin(), lacking.end()})));
+  if (!may_lack_keys(*point_, o_.bucket))
+    return;
+  auto has_all_keys = [this](const backup_point& x) {
+    return x.complete && x.number < point_->number && !may_lack_keys(x, o_.bucket);
   };
   const auto& all = archive_.points();
-  if (auto other = std::find_if(all.rbegin(), all.rend(), is_unmarked); !marks.empty() && other != all.rend())
+  if (auto other = std::find_if(all.rbegin(), all.rend(), has_all_keys); other != all.rend())
     std::cerr << fmt::format("the last backup before it without such a mark is --at {}, of {}\n", other->number,
                              moment_in_words(other->begun_ms));
 }

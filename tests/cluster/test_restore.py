@@ -110,6 +110,29 @@ class Expiry(BackupCase):
 
 
 class Marks(BackupCase):
+    def test_exact_warns_of_the_last_writes_of_a_node_that_was_down(self):
+        cluster = self.cluster(buckets=[{"name": "feed", "db": 0, "mode": "causal"}], partitions=8)
+        node = cluster["n1"]
+        self.fill(node, 20)
+        node.ctl("sync-point")
+        cluster["n3"].terminate()
+        self.crema(cluster, "backup", "saved")
+        cluster["n3"].start().wait_ready()
+        wait_until(lambda: node.sees("n3", "up"), 20 * SLOWNESS, "the node is back")
+        node.ask("SET", "later", 1)
+        node.ctl("sync-point")
+        self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", code=1)[1], "(?s)writes that only n3 had.*pass --yes")
+        self.assertEqual(json.loads(self.crema(cluster, "restore", "saved", "--exact", "--yes", "--json")[0])["removed"], 1)
+
+    def test_a_mark_about_settings_points_to_no_older_backup(self):
+        cluster = self.cluster(1, buckets=buckets("default"), partitions=8)
+        self.crema(cluster, "backup", "saved")
+        cluster["n1"].ask("ACL", "SETUSER", "default", "-function")
+        self.crema(cluster, "backup", "saved")
+        said = self.crema(cluster, "restore", "saved", "--dry-run")[1]
+        self.assertIn("function libraries are not in this backup", said)
+        self.assertNotIn("--at", said)
+
     def test_a_partial_backup_is_named_as_such_and_removes_no_key(self):
         cluster = self.cluster(buckets=buckets("spread", "other"), partitions=8)
         node = cluster["n1"]
