@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iostream>
 #include <set>
 
 namespace crema::cli {
@@ -60,8 +61,11 @@ result<void> archive::load() {
   if (numbers.empty() && others)
     return crema::fail(target_->path_of("") +
                        " has other files, and no backup (allowed: an empty or new directory, or one with backups)");
-  for (auto number : numbers)
+  for (auto number : numbers) {
     CREMA_CHECK(load_point(number));
+    if (number == *numbers.rbegin() && damaged_.erase(number) > 0) // A writer may just have made or removed the folder.
+      CREMA_CHECK(load_point(number));
+  }
   return {};
 }
 
@@ -99,16 +103,22 @@ result<void> archive::remove_in(uint64_t number, Predicate is_unused) {
 }
 
 result<void> archive::remove_folder(uint64_t number) {
-  CREMA_CHECK(target_->remove(file_of(number, manifest_name))); // First, so that no backup is listed without its files.
-  CREMA_CHECK(remove_in(number, [](const auto& name) { return name != removal_mark; }));
-  CREMA_CHECK(target_->remove(file_of(number, removal_mark)));
+  CREMA_TRY(auto files, target_->list(folder_of(number)));
+  // The manifest goes first, so that no backup is listed without its files, and the mark last.
+  auto rank = [](const std::string& name) { return name == manifest_name ? 0 : name == removal_mark ? 2 : 1; };
+  std::sort(files.begin(), files.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  for (const auto& name : files)
+    CREMA_CHECK(target_->remove(file_of(number, name)));
   return target_->remove(folder_of(number));
 }
 
-/// Removes what a killed run has left.
+/// Removes what a killed run has left. Only a folder whose number will be used again stands in the way of a backup.
 result<void> archive::remove_leftovers() {
   for (auto number : leftovers_)
-    CREMA_CHECK(remove_folder(number));
+    if (auto removed = remove_folder(number); !removed && number > last_)
+      return removed;
+    else if (!removed)
+      std::cerr << "warning: the rest of an old backup stays: " << removed.error().text << "\n";
   for (const auto& x : points_)
     CREMA_CHECK(remove_in(x.number, is_unfinished));
   return {};

@@ -21,8 +21,8 @@ class archive {
 public:
   using use = backup_target::use;
 
-  /// To write makes the directory if there is none, and keeps others out. @returns false, and error() says why; so do
-  /// the others.
+  /// To write makes the directory if there is none, and keeps other writers out. @returns false, and error() says why;
+  /// so do the others.
   bool open(const std::string& place, use what);
 
   /// Looks again what there is.

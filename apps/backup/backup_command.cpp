@@ -27,11 +27,11 @@ int make_backup(const backup_options& options) {
   else
     summary.errors.add(backups.error());
   if (summary.point.complete && !summary.point.is_partial() && options.keep > 0) {
-    auto spared = backups.reload() ? keep_newest(backups, check, options.keep) : fail(backups.error());
-    if (spared)
-      summary.spared = std::move(*spared);
+    auto pruned = backups.reload() ? keep_newest(backups, check, options.keep) : fail(backups.error());
+    if (pruned)
+      summary.pruned = std::move(*pruned);
     else
-      summary.errors.add("the backup is saved, but older ones were not removed: " + spared.error().text);
+      summary.errors.add("the backup is saved, but older ones were not removed: " + pruned.error().text);
   }
   auto code = report_run(options, summary);
   // A job for some buckets must not hide that the job for the others fails.

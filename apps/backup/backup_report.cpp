@@ -57,8 +57,12 @@ void tell_result(const backup_summary& summary) {
                            protocol::bytes_in_words(x.bytes()));
   for (const auto& note : notes_of(x))
     std::cout << harmless(note) << "\n";
-  for (auto number : summary.spared)
+  for (auto number : summary.pruned.spared)
     std::cout << fmt::format("backup {} is kept, because the newer ones may lack something that it has\n", number);
+}
+
+bool is_running(const archive& backups, const backup_point& x) {
+  return !x.complete && &x == &backups.points().back() && backups.target().has_other_writer();
 }
 
 void print_list(const archive& backups) {
@@ -66,11 +70,12 @@ void print_list(const archive& backups) {
       {"backup", "begun", "took", "cluster", "buckets", "keys", "added", "state"}};
   std::string marks;
   for (const auto& x : backups.points()) {
-    rows.push_back({std::to_string(x.number), moment_in_words(x.begun_ms),
-                    x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
-                    std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
-                    protocol::bytes_in_words(x.bytes()),
-                    state_of(x) + (x.complete ? "" : ": the next one uses what it has")});
+    rows.push_back(
+        {std::to_string(x.number), moment_in_words(x.begun_ms),
+         x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
+         std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
+         protocol::bytes_in_words(x.bytes()),
+         is_running(backups, x) ? "running" : state_of(x) + (x.complete ? "" : ": the next one uses what it has")});
     for (const auto& mark : marks_of(x))
       marks += fmt::format("backup {}: {}\n", x.number, harmless(mark));
   }
@@ -88,6 +93,8 @@ int report_run(const backup_options& options, const backup_summary& summary) {
     code = failed(fmt::format("backup {} lacks what could not be read, and is marked as partial", point.number));
   for (const auto& warning : point.complete ? warnings_of(point) : std::vector<std::string>{})
     std::cerr << "warning: " << harmless(warning) << "\n";
+  if (summary.pruned.is_postponed)
+    std::cerr << "warning: older backups stay until the next run, because a restore or check is reading them\n";
   if (options.json && point.number == 0) {
     print_json({{"state", "failed"}}, summary.errors);
   } else if (options.json) {
@@ -115,6 +122,8 @@ int report_backups(const backup_options& options) {
   for (size_t i = 0; is_open && i < backups.points().size(); ++i) {
     const auto& x = backups.points()[i];
     all.push_back(described(x));
+    if (is_running(backups, x))
+      all.back()["state"] = "running";
     if (!options.check || !x.complete)
       continue;
     auto damages = check.of(x);

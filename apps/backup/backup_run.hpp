@@ -4,6 +4,7 @@
 #include "apps/backup/archive.hpp"
 #include "apps/backup/bucket_saver.hpp"
 #include "apps/backup/damage_check.hpp"
+#include "apps/backup/thinning.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/options.hpp"
 #include "apps/transfer/pipeline.hpp"
@@ -29,8 +30,8 @@ struct backup_options : transfer_options {
 struct backup_summary {
   backup_point point; ///< Its number is 0 if the run has not begun, and it is not `complete` if the run has stopped.
   uint64_t changed = 0, gone = 0;
-  uint64_t continues = 0;       ///< The interrupted backup on which it builds; 0: none.
-  std::vector<uint64_t> spared; ///< Old backups that --keep has not removed, because they are the last whole ones.
+  uint64_t continues = 0; ///< The interrupted backup on which it builds; 0: none.
+  pruning pruned;
   failures errors;
 };
 

@@ -88,17 +88,17 @@ result<backup_point> detach(archive& backups, const backup_point& point) {
 
 } // namespace
 
-result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check, uint32_t count) {
-  std::vector<uint64_t> spared;
+result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count) {
+  pruning done;
   const auto& points = backups.points();
   if (!has_many_more(points, count))
-    return spared;
+    return done;
   const backup_point* oldest = nullptr;
   for (uint32_t i = 0; i < count; ++i) {
     auto below = oldest != nullptr ? oldest->number : UINT64_MAX;
     CREMA_TRY(oldest, newest_intact(backups, check, [below](const auto& x) { return x.number < below; }));
     if (oldest == nullptr)
-      return spared;
+      return done;
   }
   CREMA_TRY(auto whole_ones, last_whole_ones(backups, check));
   std::vector<const backup_point*> staying{oldest};
@@ -106,7 +106,7 @@ result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check,
   for (auto x = points.rbegin(); x != points.rend(); ++x)
     if (x->number < oldest->number && std::find(whole_ones.begin(), whole_ones.end(), &*x) != whole_ones.end()) {
       staying.push_back(&*x);
-      spared.insert(spared.begin(), x->number);
+      done.spared.insert(done.spared.begin(), x->number);
     } else if (x->number < oldest->number) {
       going.push_back(x->number);
     }
@@ -114,11 +114,14 @@ result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check,
   for (size_t i = 0; i < staying.size() && !going.empty() && staying[i]->number > going.back(); ++i) {
     CREMA_TRY(detached.emplace_back(), detach(backups, *staying[i]));
   }
-  // From here on nothing that stays needs what goes.
+  // From here on nothing that stays needs what goes. A reader may still go by the manifests that it has read before.
+  CREMA_TRY(auto is_alone, going.empty() ? result<bool>{true} : backups.target().exclude_readers());
+  if (!is_alone)
+    return pruning{{}, true};
   if (!std::all_of(going.begin(), going.end(), [&](uint64_t number) { return backups.drop(number); }) ||
       !std::all_of(detached.begin(), detached.end(), [&](const auto& x) { return backups.remove_unused(x); }))
     return fail(backups.error());
-  return spared;
+  return done;
 }
 
 } // namespace crema::cli

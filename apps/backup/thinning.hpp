@@ -13,8 +13,13 @@
 
 namespace crema::cli {
 
+struct pruning {
+  std::vector<uint64_t> spared; ///< Older backups that stay, because they are the last whole ones.
+  bool is_postponed = false;    ///< Nothing was removed, because a reader may need it.
+};
+
 /// @param count at least so many backups that can be restored stay, and about a quarter more at most.
-/// @returns the older ones that stay because they are whole. @pre The newest backup has ended.
-result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check, uint32_t count);
+/// @pre The newest backup has ended.
+result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count);
 
 } // namespace crema::cli

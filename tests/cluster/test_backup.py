@@ -1,6 +1,5 @@
 """`crema backup` and `crema restore`: a cluster that is written to comes back, on another number of nodes."""
 
-import fcntl
 import json
 import os
 import shutil
@@ -274,12 +273,7 @@ class Refused(BackupCase):
         _, told = self.crema(cluster, "restore", directory, code=1)
         self.assertIn("bucket default has keys already, and nothing was changed (allowed: --overwrite", told)
         self.assertEqual(cluster["n1"].ask("GET", "key:1"), b"new")
-        opened = os.open(directory, os.O_RDONLY)
-        fcntl.flock(opened, fcntl.LOCK_SH)  # As somebody who restores it.
-        _, told = self.crema(cluster, "backup", directory, code=1)
-        self.assertIn("is in use by another backup or restore", told)
         self.crema(cluster, "restore", directory, "--overwrite")
-        os.close(opened)
         self.check_filled(cluster["n1"], 100)
         self.assertEqual(cluster["n1"].ask("GET", "another"), b"one")
 

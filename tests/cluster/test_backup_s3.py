@@ -292,8 +292,8 @@ class TwoRuns(ServerCase):
         has_come, may_go = self.hold(is_values)
         first = self.begin("backup", URL)
         self.assertTrue(has_come.wait(30 * SLOWNESS))
-        for other in [self.begin("backup", URL), self.begin("restore", URL)]:
-            self.assertIn("is in use by another backup or restore", self.end(other, 1))
+        self.assertIn("is in use by another backup", self.tool("backup", URL, code=1))
+        self.assertIn("running", self.tool("backup", URL, "--list"))
         may_go.set()
         self.end(first)
 
@@ -302,6 +302,22 @@ class TwoRuns(ServerCase):
         self.assertEqual(len(set(numbers)) + "".join(said).count("is in use"), 3, said)
         self.tool("backup", URL, "--check")
         self.check_restore()
+
+    def test_a_backup_during_a_restore_removes_nothing(self):
+        self.tool("backup", URL)
+        has_come, may_go = self.hold(lambda request: request.method == "GET" and request.path.endswith(".values.zst"))
+        reader = self.begin("restore", URL, "--overwrite")
+        self.assertTrue(has_come.wait(30 * SLOWNESS))
+        self.assertIn("older backups stay until the next run", self.tool("backup", URL, "--keep", 1))
+        may_go.set()
+        self.end(reader)
+
+    def test_no_request_concerns_a_backup_that_was_pruned(self):
+        for _ in range(3):
+            self.tool("backup", URL, "--keep", 1)
+        before = len(self.proxy.seen)
+        self.tool("backup", URL)
+        self.assertEqual([x for x in self.proxy.seen[before:] if re.search("/000[12]", str(x))], [])
 
     def test_a_run_whose_lease_has_run_out_writes_nothing_more(self):
         has_come, may_go = self.hold(is_values)

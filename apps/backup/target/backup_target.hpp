@@ -43,8 +43,14 @@ public:
   /// The full name of a file, for messages.
   virtual std::string path_of(const std::string& name) const = 0;
 
-  /// Admits one writer or any number of readers, until this object is destroyed.
+  /// Admits one writer and any number of readers, until this object is destroyed. A reader waits for a writer that has
+  /// excluded readers.
   virtual result<void> lock(use what) = 0;
+  /// A writer calls this before it removes a file of a finished backup. @returns false if a reader stays for more than
+  /// a few seconds. The writer must then change nothing more.
+  virtual result<bool> exclude_readers() = 0;
+  /// True if lock() has found another run that writes.
+  virtual bool has_other_writer() const = 0;
 
   /// The names of the files and folders directly in a folder, without the folder's name. @param folder "": the top.
   virtual result<std::vector<std::string>> list(const std::string& folder) = 0;

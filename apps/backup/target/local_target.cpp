@@ -1,7 +1,11 @@
 #include "apps/backup/target/local_target.hpp"
 
+#include "apps/transfer/interrupt.hpp"
+
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
+#include <thread>
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -22,6 +26,34 @@ unexpected system_failure(const std::string& path, const char* verb) {
 result<void> sync_parent_of(const std::string& path) {
   auto error = storage::sync_directory(storage::parent_of(path)).error;
   return error.empty() ? result<void>{} : disk_failure(error);
+}
+
+/// Also succeeds on a file system without locks, as some network file systems are.
+bool wait_for_flock(int file, int kind, std::chrono::seconds patience) {
+  auto deadline = std::chrono::steady_clock::now() + patience;
+  while (::flock(file, kind | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    if (interrupted() || std::chrono::steady_clock::now() > deadline)
+      return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+  }
+  return true;
+}
+
+/// @returns false if the file system has no record locks.
+bool announce_writer(int directory) {
+  struct flock own {};
+  own.l_type = F_RDLCK;
+  own.l_start = ::getpid();
+  own.l_len = 1;
+  return ::fcntl(directory, F_OFD_SETLK, &own) == 0;
+}
+
+std::optional<int64_t> find_other_writer(int directory) {
+  struct flock any {};
+  any.l_type = F_WRLCK;
+  if (::fcntl(directory, F_OFD_GETLK, &any) != 0 || any.l_type == F_UNLCK)
+    return std::nullopt;
+  return any.l_start;
 }
 
 class local_source final : public file_source {
@@ -95,11 +127,18 @@ result<void> local_target::lock(use what) {
   lock_ = storage::descriptor{::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!lock_.valid())
     return system_failure(directory_, "open");
-  // Some network file systems have no locks.
-  if (::flock(lock_.get(), (what == use::write ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    return fail(directory_ + " is in use by another backup or restore (allowed: one at a time)");
+  auto is_announced = what == use::write && announce_writer(lock_.get());
+  other_writer_ = find_other_writer(lock_.get());
+  if (what == use::write && other_writer_)
+    return fail(directory_ + " is in use by another backup, with the pid " + std::to_string(*other_writer_) +
+                " (allowed: one at a time)");
+  if (!wait_for_flock(lock_.get(), what == use::write && !is_announced ? LOCK_EX : LOCK_SH, std::chrono::seconds{30}))
+    return fail(directory_ + " is in use by a run that removes old backups, or by an older release (allowed: when that "
+                             "has ended)");
   return {};
 }
+
+result<bool> local_target::exclude_readers() { return wait_for_flock(lock_.get(), LOCK_EX, std::chrono::seconds{2}); }
 
 result<std::vector<std::string>> local_target::list(const std::string& folder) {
   std::vector<std::string> names;

@@ -50,12 +50,16 @@ bool is_renewal(const std::string& lock_name) {
   return protocol::parse_whole<uint64_t>(split(lock_name, '-').back()) > 0;
 }
 
+const char* prefix_of(s3_lock::kind x) {
+  return x == s3_lock::kind::read ? "read-" : x == s3_lock::kind::write ? "write-" : "prune-";
+}
+
 std::string lock_path(const std::string& name) { return std::string{locks_folder} + "/" + name; }
 
 } // namespace
 
-s3_lock::s3_lock(s3_client& client, backup_target::use what)
-    : client_(client), renewer_(client.settings(), std::chrono::seconds{5}), use_(what) {}
+s3_lock::s3_lock(s3_client& client, kind what)
+    : client_(client), renewer_(client.settings(), std::chrono::seconds{5}), kind_(what) {}
 
 s3_lock::~s3_lock() {
   ending_.set_value();
@@ -74,53 +78,54 @@ s3_lock::~s3_lock() {
 std::string s3_lock::own_name(uint64_t renewal) const { return fmt::format("{}{:08}", holder_, renewal); }
 
 bool s3_lock::conflicts_with(const std::string& name) const {
-  return name.rfind(holder_, 0) != 0 &&
-         (name.rfind("write-", 0) == 0 || (use_ == backup_target::use::write && name.rfind("read-", 0) == 0));
+  auto rival = kind_ == kind::read ? kind::prune : kind_ == kind::prune ? kind::read : kind::write;
+  return name.rfind(holder_, 0) != 0 && name.rfind(prefix_of(rival), 0) == 0;
 }
 
-result<void> s3_lock::acquire() {
+result<bool> s3_lock::acquire() {
   std::random_device random;
   std::optional<std::vector<std::string>> first_rivals;
   for (auto deadline = time_since_boot() + 2 * lock_lease; time_since_boot() < deadline && !interrupted();) {
     // Each try has a name of its own, which a delayed removal of an earlier try cannot hit.
-    holder_ = fmt::format("{}-{}-{}-{:08x}{:08x}-", use_ == backup_target::use::write ? "write" : "read", machine_id(),
-                          ::getpid(), random(), random());
+    holder_ = fmt::format("{}{}-{}-{:08x}{:08x}-", prefix_of(kind_), machine_id(), ::getpid(), random(), random());
     safe_until_ = time_since_boot() + lock_safe_time;
     if (auto put = client_.send({"PUT", lock_path(own_name(0))}); !put)
-      return use_ == backup_target::use::read ? result<void>{} : unexpected{put.error()};
+      return kind_ == kind::read ? result<bool>{true} : unexpected{put.error()};
     CREMA_TRY(auto rivals, find_rivals());
     if (rivals.empty()) {
       thread_ = config::start_thread("crema-lock", [this] { keep_renewing(); });
-      return {};
+      return true;
     }
     CREMA_CHECK(client_.remove(lock_path(own_name(0))));
     if (!first_rivals)
       first_rivals = rivals;
-    if (std::any_of(rivals.begin(), rivals.end(), [&first_rivals](const auto& x) {
+    if (kind_ != kind::read && std::any_of(rivals.begin(), rivals.end(), [&first_rivals](const auto& x) {
           return is_renewal(x) && std::find(first_rivals->begin(), first_rivals->end(), x) == first_rivals->end();
         }))
       break;
     std::this_thread::sleep_for(std::chrono::milliseconds{200 + random() % 800});
   }
-  return fail(client_.settings().url_of("") + " is in use by another backup or restore (allowed: one at a time)");
+  return false;
 }
 
 result<std::vector<std::string>> s3_lock::find_rivals() {
   CREMA_TRY(auto locks, client_.list(locks_folder));
   auto own = std::find_if(locks.begin(), locks.end(), [this](const auto& x) { return x.name == own_name(0); });
   auto now = own != locks.end() ? seconds_of_timestamp(own->modified) : std::nullopt;
-  if (!now && use_ == backup_target::use::write)
+  if (!now && kind_ != kind::read)
     return fail(client_.settings().url_of("") +
                 " cannot be locked: the server does not list an object that it has just stored");
   std::vector<std::string> rivals;
   for (const auto& x : locks) {
-    if (!conflicts_with(x.name))
+    if (x.name.rfind(holder_, 0) == 0)
       continue;
     auto modified = seconds_of_timestamp(x.modified);
-    if ((now && modified && *now - *modified > lock_lease.count()) || has_ended_here(x.name))
+    auto is_stale = (now && modified && *now - *modified > lock_lease.count()) || has_ended_here(x.name);
+    if (is_stale && (conflicts_with(x.name) || kind_ == kind::write))
       CREMA_CHECK(client_.remove(lock_path(x.name)));
-    else
+    if (!is_stale && conflicts_with(x.name))
       rivals.push_back(x.name);
+    has_seen_writer_ = has_seen_writer_ || (!is_stale && x.name.rfind(prefix_of(kind::write), 0) == 0);
   }
   return rivals;
 }

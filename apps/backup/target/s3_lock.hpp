@@ -1,14 +1,13 @@
-// A lease on an S3 prefix, for one writer or any number of readers. It needs only listings that show every finished
-// write, which more servers offer than conditional writes.
+// A lease on an S3 prefix. Writing excludes other writers, and pruning excludes readers; a writer that prunes holds two
+// leases. It needs only listings that show every finished write, which more servers offer than conditional writes.
 //
-// A run puts an empty object "locks/<use>-<machine>-<pid>-<random>-<renewal>", and then lists the folder. It has the
+// A run puts an empty object "locks/<kind>-<machine>-<pid>-<random>-<renewal>", and then lists the folder. It has the
 // lock if it finds no conflicting object. Of two runs, at least one therefore sees the other. The holder renews the
 // lease by putting the next object and removing the one before. A run removes the object of another if that is older
 // than the lease by the server's clock, or if its process on this machine has ended. The former holder finds its
 // object gone, and writes nothing more.
 #pragma once
 
-#include "apps/backup/target/backup_target.hpp"
 #include "apps/backup/target/s3_client.hpp"
 
 #include <future>
@@ -19,15 +18,19 @@ namespace crema::cli {
 
 class s3_lock {
 public:
+  enum class kind : uint8_t { read, write, prune };
+
   /// @param client must outlive the lock, and is used only in the calling thread.
-  s3_lock(s3_client& client, backup_target::use what);
+  s3_lock(s3_client& client, kind what);
   s3_lock(const s3_lock&) = delete;
   s3_lock& operator=(const s3_lock&) = delete;
   ~s3_lock();
 
-  /// Waits until a holder has ended, has let its lease run out, or has shown by a renewal that it lives. A reader that
-  /// cannot write goes on without a lock.
-  result<void> acquire();
+  /// Waits until a holder has ended, has let its lease run out, or has shown by a renewal that it lives. A reader waits
+  /// longer, and goes on without a lock if it cannot write. @returns false if a holder has stayed.
+  result<bool> acquire();
+  /// True if acquire() has found the lease of a writer.
+  bool has_seen_writer() const { return has_seen_writer_; }
   /// Succeeds if no other run can have the lock within the next seconds.
   result<void> check();
 
@@ -42,7 +45,8 @@ private:
 
   s3_client& client_;
   s3_client renewer_;
-  const backup_target::use use_;
+  const kind kind_;
+  bool has_seen_writer_ = false;
   std::string holder_; ///< The name of the object without the renewal. Empty: none has been put.
   std::mutex mutex_;   ///< For `renewer_`, `renewal_` and `is_lost_`.
   uint64_t renewal_ = 0;

@@ -61,9 +61,15 @@ private:
 result<void> s3_target::lock(use what) {
   // Some servers create a bucket at the first write, which would hide a mistyped name.
   CREMA_CHECK(client_.list("locks"));
-  CREMA_CHECK(lock_.emplace(client_, what).acquire());
-  return what == use::write ? s3_upload::abort_all(client_, *lock_) : result<void>{};
+  auto writes = what == use::write;
+  CREMA_TRY(auto is_held, lock_.emplace(client_, writes ? s3_lock::kind::write : s3_lock::kind::read).acquire());
+  if (!is_held)
+    return fail(path_of("") + (writes ? " is in use by another backup (allowed: one at a time)"
+                                      : " is in use by a run that removes old backups (allowed: when that has ended)"));
+  return writes ? s3_upload::abort_all(client_, *lock_) : result<void>{};
 }
+
+result<bool> s3_target::exclude_readers() { return pruning_lock_.emplace(client_, s3_lock::kind::prune).acquire(); }
 
 result<std::vector<std::string>> s3_target::list(const std::string& folder) {
   CREMA_TRY(auto entries, client_.list(folder));
@@ -138,8 +144,11 @@ result<std::unique_ptr<file_sink>> s3_target::create(const std::string& name) {
 
 result<void> s3_target::remove(const std::string& name) {
   etags_.erase(name);
-  // A folder is no object, and ends with its last file.
-  return name.find('/') == std::string::npos ? result<void>{} : client_.remove(name, [this] { return lock_->check(); });
+  auto guard = [this] {
+    return lock_->check().and_then([this] { return pruning_lock_ ? pruning_lock_->check() : result<void>{}; });
+  };
+  // In Amazon S3 a folder ends with its last file. Other servers list it until it is removed.
+  return client_.remove(name.find('/') == std::string::npos ? name + "/" : name, guard);
 }
 
 } // namespace crema::cli

@@ -12,6 +12,8 @@ public:
 
   std::string path_of(const std::string& name) const override { return client_.settings().url_of(name); }
   result<void> lock(use what) override;
+  result<bool> exclude_readers() override;
+  bool has_other_writer() const override { return lock_->has_seen_writer(); }
   result<std::vector<std::string>> list(const std::string& folder) override;
   result<std::optional<uint64_t>> size_of(const std::string& name) override;
   result<std::optional<std::string>> read(const std::string& name) override;
@@ -27,7 +29,7 @@ private:
   result<bool> write_if_unchanged(s3_request put);
 
   s3_client client_;
-  std::optional<s3_lock> lock_;
+  std::optional<s3_lock> lock_, pruning_lock_;
   std::map<std::string, std::string> etags_; ///< As last seen; empty: the object did not exist.
   bool has_conditional_writes_ = true;
   size_t downloads_ = 0; ///< The open sources.
