@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import shutil
 import subprocess
 
 from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
@@ -113,6 +114,42 @@ class StaleNodes(CoverageCase):
         self.assertLessEqual(named("new") | named("far"), self.restored(near, "feed", "--at", 3))
         shown = self.tool([near], "restore", "saved", "--at", 3, "--overwrite", "--dry-run")
         self.assertIn("keys may be missing", shown.stdout + shown.stderr)
+
+    def test_a_member_that_is_being_refilled_makes_no_majority(self):
+        cluster = self.cluster(buckets=[{"name": "default", "db": 0, "sloppy": False}], partitions=8)
+        n1, n2, n3 = cluster
+        self.put(n1, 0, named("old"))
+        self.level(n1)
+        n3.kill()
+        self.put(n1, 0, named("new"))
+        self.backup([n1])
+        n1.kill()
+        n2.kill()
+        shutil.rmtree(n2.entry["data_dir"])
+        n3.start()
+        n2.start()
+        n3.wait_ready()
+        wait_until(lambda: n3.sees("n2", "up"), SETTLES, "two members are up")
+        told = self.backup([n3], "--timeout", 1, code=1)
+        self.assertEqual((told["state"], told["keys"], told["gone"]), ("partial", 80, 0))
+        self.assertIn("2 of 3 members cannot be read: n1, n2", told["marks"][0])
+
+    def test_pruning_keeps_the_last_writes_of_a_node_that_is_gone(self):
+        network = Network(self, 3)
+        cluster = self.cluster(network=network, buckets=[{"name": "feed", "db": 0, "mode": "causal"}], partitions=8)
+        near, far = cluster["n1"], cluster["n3"]
+        self.put(near, 0, named("old"))
+        self.level(near)
+        self.backup([near])
+        network.cut(2)
+        wait_until(lambda: list(far.members().values()).count("up") == 1, SETTLES, "n3 is alone")
+        self.put(far, 0, named("far"))
+        self.backup([far], "--timeout", 1, code=1)
+        far.kill()
+        for _ in range(2):
+            self.backup([near], "--keep", 1)
+        self.assertEqual([(x["backup"], x["keys"]) for x in self.listed(near)], [(1, 40), (2, 80), (4, 40)])
+        self.tool([near], "backup", "saved", "--check")
 
     def test_writes_that_only_fallbacks_and_one_owner_have(self):
         buckets = [{"name": "default", "db": 0, "n": 2, "r": 1, "w": 1}, {"name": "strict", "db": 1, "sloppy": False}]
