@@ -35,6 +35,22 @@ result<const backup_point*> newest_intact(const archive& backups, damage_check& 
   return nullptr;
 }
 
+/// The backups that may hold the only copy of a node's last writes to a bucket: the newest one that has read the node,
+/// and the partial ones since, which do not record whom they have read.
+result<void> add_copies_of(const archive& backups, damage_check& check, const std::string& bucket,
+                           const std::string& node, std::vector<const backup_point*>& found) {
+  CREMA_TRY(const auto* last_read, newest_intact(backups, check, [&](const backup_point& x) {
+              const auto* saved = x.find_bucket(bucket);
+              return saved != nullptr && !saved->is_partial() && saved->covered.unread.count(node) == 0;
+            }));
+  found.push_back(last_read);
+  for (const auto& x : backups.points())
+    if (const auto* saved = x.find_bucket(bucket);
+        x.complete && saved != nullptr && saved->is_partial() && (last_read == nullptr || x.number > last_read->number))
+      found.push_back(&x);
+  return {};
+}
+
 result<std::vector<const backup_point*>> last_whole_ones(const archive& backups, damage_check& check) {
   std::vector<const backup_point*> found;
   CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [](const backup_point& x) {
@@ -49,6 +65,11 @@ result<std::vector<const backup_point*>> last_whole_ones(const archive& backups,
                 const auto* bucket = x.find_bucket(name);
                 return bucket != nullptr && !bucket->may_lack_keys();
               }));
+    const auto& all = backups.points();
+    auto newest = std::find_if(all.rbegin(), all.rend(),
+                               [&name](const auto& x) { return x.complete && x.find_bucket(name) != nullptr; });
+    for (const auto& node : newest != all.rend() ? newest->find_bucket(name)->covered.lacking : std::set<std::string>{})
+      CREMA_CHECK(add_copies_of(backups, check, name, node, found));
   }
   return found;
 }
@@ -79,8 +100,8 @@ result<void> join_chain(archive& backups, const backup_point& point, saved_bucke
 result<backup_point> detach(archive& backups, const backup_point& point) {
   auto joined = point;
   for (auto& bucket : joined.buckets)
-    if (!bucket.whole)
-      CREMA_CHECK(join_chain(backups, point, bucket));
+    if (auto done = bucket.whole ? result<void>{} : join_chain(backups, point, bucket); !done)
+      return fail(done.error().text + (backups.remove_unused(point) ? "" : "; " + backups.error()));
   if (!backups.save(joined))
     return fail(backups.error());
   return joined;

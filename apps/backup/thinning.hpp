@@ -1,7 +1,8 @@
 // `crema backup --keep N`: old backups go, and what newer ones need of them becomes a part of the oldest that stays.
 //
 // Invariant: the newest backup that is whole stays, and so does the newest whole copy of each bucket that the cluster
-// still has. A backup is whole if it has met every write quorum, lacks nothing, and its files are intact.
+// still has. A backup is whole if it has met every write quorum, lacks nothing, and its files are intact. While the
+// last writes of a node are missing, the backups that may hold them stay too.
 #pragma once
 
 #include "apps/backup/archive.hpp"

@@ -311,6 +311,16 @@ class Files(CoverageCase):
         self.backup([self.node], "--keep", 2)
         self.assertEqual([x["backup"] for x in self.listed(self.node)], [4, 5])
 
+    def test_a_pruning_that_fails_leaves_no_copy_behind(self):
+        for db in (0, 1):
+            self.put(self.node, db, named("a"))
+        for _ in range(2):
+            self.backup([self.node])
+        (self.saved / "0002" / "carts+all-1.keys.zst").mkdir()  # The second bucket's copy cannot be written.
+        self.assertIn("older ones were not removed", self.backup([self.node], "--keep", 2, code=1)["errors"][0])
+        self.assertEqual([x.name for x in (self.saved / "0002").iterdir()], ["backup.json"])
+        self.assertEqual(self.restored(self.node, "default", "--at", 2), named("a"))
+
     def test_pruning_keeps_the_last_copy_of_each_bucket(self):
         self.put(self.node, 1, named("a"))
         self.backup([self.node], "--bucket", "carts")
