@@ -409,7 +409,10 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")
       ->check(check_cursor);
   command->add_flag("--append", options->append, "Add to the file instead of writing it anew");
-  command->footer("Examples:\n  crema dump --output all.jsonl\n"
+  command->footer("A dump is no snapshot: a key that is renamed meanwhile can be missing. crema backup reads strong "
+                  "buckets as of one "
+                  "moment.\n"
+                  "Examples:\n  crema dump --output all.jsonl\n"
                   "  crema dump --bucket carts --match 'cart:*' | gzip > carts.jsonl.gz\n"
                   "  crema dump --format rdb --output dump.rdb\n"
                   "  crema dump --bucket default --format resp | redis-cli -p 6379 --pipe");
