@@ -278,6 +278,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   }
   bucket.keys = saver.keys();
   bucket.missing = saver.missing();
+  bucket.in_import = saver.has_found_import();
   bucket.covered = source.covered();
   bytes_ += out.bytes();
   if (!end_part()) { // Also of a try that was interrupted: nothing need be read twice.

@@ -1,6 +1,7 @@
 #include "apps/backup/bucket_saver.hpp"
 
 #include "apps/transfer/collection_scan.hpp"
+#include "apps/transfer/import_marker.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "config/json_reader.hpp"
 
@@ -239,6 +240,7 @@ bool bucket_saver::compare(const std::vector<std::string>& listed) {
     if (before != nullptr && order_.before(key, *before)) // Others would be taken for ones that are gone.
       return fail("the node lists keys in an order that this program does not know: it is of another release");
     before = &key;
+    has_found_import_ = has_found_import_ || key == importer::marker_key;
     if (!last_.empty() && !order_.before(last_, key)) // Another node has begun its partition anew.
       continue;
     for (; next_known_ && order_.before(next_known_->key, key); next_known_ = known_.next())

@@ -40,6 +40,7 @@ public:
   uint64_t changed() const { return changed_; }
   uint64_t gone() const { return gone_; }
   uint64_t missing() const { return missing_; }
+  bool has_found_import() const { return has_found_import_; }
   const std::string& error() const { return error_; }
 
 private:
@@ -91,6 +92,7 @@ private:
   size_t written_ = 0; ///< So many of the page are done with.
   std::string last_;   ///< Of all keys that were listed.
   uint64_t keys_ = 0, changed_ = 0, gone_ = 0, missing_ = 0;
+  bool has_found_import_ = false;
   setback setback_ = setback::none;
   std::string error_;
 };

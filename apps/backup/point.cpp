@@ -59,6 +59,7 @@ saved_bucket bucket_in(const json& tree) {
   saved_bucket x;
   x.settings = tree.value("settings", json::object());
   x.whole = flag_in(tree, "whole");
+  x.in_import = flag_in(tree, "in_import");
   x.keys = number_in(tree, "keys");
   x.missing = number_in(tree, "missing");
   x.partitions = number_in(tree, "partitions");
@@ -137,6 +138,10 @@ std::vector<std::string> warnings_of(const backup_point& x, const std::string& b
   auto report = coverage_of_buckets(x, bucket);
   auto warnings = report.gaps();
   append_to(warnings, report.warnings());
+  for (const auto& b : x.buckets)
+    if (b.in_import && (bucket.empty() || b.is_called(bucket)))
+      warnings.push_back("bucket " + b.name() +
+                         ": an import was unfinished, so restored keys may not expire until `crema import --finish`");
   if (bucket.empty()) {
     append_to(warnings, x.gaps);
     append_to(warnings, x.refused);
@@ -180,6 +185,8 @@ std::string to_text(const backup_point& x) {
                        {"parts", std::move(parts)}});
     if (b.partitions != 0)
       buckets.back()["partitions"] = b.partitions;
+    if (b.in_import)
+      buckets.back()["in_import"] = true;
     if (!b.covered.unread.empty() || !b.covered.gap.empty())
       buckets.back()["coverage"] = json_of(b.covered);
   }

@@ -35,6 +35,7 @@ struct saved_bucket {
   feature needs = feature::strings;
   /// With a gap, the keys that could not be read are as the backup before has them, or not there.
   coverage covered{};
+  bool in_import = false; ///< An unfinished import had postponed the expiry of its keys.
 
   /// True if a key that the backup lacks may have existed when it began.
   bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }

@@ -2,13 +2,12 @@
 #pragma once
 
 #include "apps/transfer/footprint.hpp"
+#include "apps/transfer/import_marker.hpp"
 #include "commands/held_time.hpp"
 #include "commands/rdb/reader.hpp"
 
 namespace crema::cli::importer {
 
-/// The key in which an import keeps its checkpoint, in each bucket that it writes.
-constexpr const char* marker_key = "crema:import";
 /// A transaction has room for one command of this weight beside a full batch.
 constexpr size_t command_weight_max = size_t{48} << 20;
 

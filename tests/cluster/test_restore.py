@@ -124,6 +124,14 @@ class Marks(BackupCase):
         self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", code=1)[1], "(?s)writes that only n3 had.*pass --yes")
         self.assertEqual(json.loads(self.crema(cluster, "restore", "saved", "--exact", "--yes", "--json")[0])["removed"], 1)
 
+    def test_an_unfinished_import_is_named(self):
+        cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
+        cluster["n1"].ask("SET", "crema:import", "position")
+        self.assertIn("import --finish", self.crema(cluster, "backup", "saved")[1])
+        cluster["n1"].ask("DEL", "crema:import")
+        self.assertEqual(self.crema(cluster, "backup", "saved")[1], "")
+        self.assertIn("import --finish", self.crema(cluster, "restore", "saved", "--at", 1, "--quiet")[1])
+
     def test_a_mark_about_settings_points_to_no_older_backup(self):
         cluster = self.cluster(1, buckets=buckets("default"), partitions=8)
         self.crema(cluster, "backup", "saved")
