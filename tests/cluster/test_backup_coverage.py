@@ -269,7 +269,7 @@ class LostBuckets(CoverageCase):
         self.assertEqual((chosen["state"], chosen["changed"]), ("complete", 0))
         self.assertEqual(chosen["marks"], ["--bucket has left out default, cache, jobs"])
         self.assertIn("there is no bucket", self.backup([node], "--bucket", "orders,nonsense", code=1)["errors"][0])
-        self.assertEqual([x["backup"] for x in self.listed(node)], [1, 3], "the last whole backup stays")
+        self.assertEqual([x["backup"] for x in self.listed(node)], [1, 2, 3], "the last whole backup stays, and the newer keys of default")
         lost.start()
         cluster.wait_ready()
         self.assertEqual(self.restored(node, "orders"), named("old") | named("new"))
