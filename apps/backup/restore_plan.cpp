@@ -155,6 +155,12 @@ private:
     if (lacks_shards)
       for (const auto* field : {"transactions", "ordered_pipelines"})
         settings.erase(field);
+    const auto& shared = point_.settings.others;
+    auto found = shared.find(protocol::setting::maxmemory);
+    auto was_shared = found != shared.end() && found->second == text_in(saved.settings, "maxmemory");
+    if (was_shared && chosen_.bucket.empty() && result.sharing_budget.count(name) > 0) // It comes with the settings.
+      for (const auto* field : {"maxmemory", "maxmemory_policy"})
+        settings.erase(field);
     auto note = differences(settings, there.settings);
     if (lacks_shards)
       note += (note.empty() ? "" : "; ") +
@@ -164,9 +170,6 @@ private:
     if (auto before = number_in(saved.settings, "db"); db != before && name == saved.name())
       note += fmt::format("{}it is db {} here, and was db {}", note.empty() ? "" : "; ", db, before);
     result.steps.push_back({&saved, name, nullptr, std::move(note), db, shards});
-    const auto& shared = point_.settings.others;
-    auto found = shared.find(protocol::setting::maxmemory);
-    auto was_shared = found != shared.end() && found->second == text_in(saved.settings, "maxmemory");
     if (name == saved.name() && !was_shared && number_in(there.settings, "maxmemory") == 0)
       result.steps.back().absent_budget = number_in(saved.settings, "maxmemory");
   }
