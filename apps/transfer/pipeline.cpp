@@ -70,12 +70,13 @@ bool pipeline::connect() {
 
 bool pipeline::open() {
   node_search search{nodes_, answer_timeout};
-  node_ = search.next({"KV.READY"});
-  if (!node_) {
+  why_.clear();
+  while ((node_ = search.next({"KV.READY"})))
+    if (learn_buckets())
+      return true;
+  if (why_.empty())
     why_ = search.why();
-    return false;
-  }
-  return learn_buckets();
+  return false;
 }
 
 bool pipeline::learn_buckets() {

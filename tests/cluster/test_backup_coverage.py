@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import shutil
+import socket
 import subprocess
 
 from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
@@ -339,6 +340,28 @@ class Files(CoverageCase):
         self.assertEqual(self.node.ask("ACL", "DELUSER", "app"), 1)
         self.tool([self.node], "restore", "saved")
         self.assertEqual(self.node.ask("ACL", "LIST"), rules)
+
+    def test_a_damaged_manifest_is_named_with_the_way_out(self):
+        self.backup([self.node])
+        self.damage("0001/backup.json")
+        self.backup([self.node], "--keep", 1)
+        self.assertIn("or delete saved/0001", self.tool([self.node], "backup", "saved", "--list", code=1).stderr)
+        shutil.rmtree(self.saved / "0001")
+        self.tool([self.node], "backup", "saved", "--check")
+
+    def test_a_node_that_fails_at_the_first_question_is_passed_over(self):
+        listener = socket.create_server(("127.0.0.1", 0))
+        self.addCleanup(listener.close)
+        address = f"127.0.0.1:{listener.getsockname()[1]},{self.node.host}:{self.node.port}"
+        with subprocess.Popen([BINARY, "dump", "--quiet", "--address", address]) as dump:
+            listener.settimeout(SETTLES)
+            with listener.accept()[0] as client, socket.create_connection((self.node.host, self.node.port)) as node:
+                while b"KV.STATUS" not in (request := client.recv(4096)):
+                    self.assertTrue(request)
+                    node.sendall(request)
+                    client.sendall(node.recv(4096))
+            listener.close()
+            self.assertEqual(dump.wait(SETTLES), 0)
 
     def test_a_terminal_shows_the_progress(self):
         self.put(self.node, 0, named("a", 2000))
