@@ -10,6 +10,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include <iostream>
+
 #include <sys/stat.h>
 
 namespace crema::cli {
@@ -25,13 +27,19 @@ int make_backup(const backup_options& options) {
   else
     summary.errors.add(backups.error());
   if (summary.point.complete && !summary.point.is_partial() && options.keep > 0) {
-    auto spared = backups.reload() ? keep_newest(backups, check, options.keep) : fail(backups.error());
-    if (spared)
-      summary.spared = std::move(*spared);
+    auto pruned = backups.reload() ? keep_newest(backups, check, options.keep) : fail(backups.error());
+    if (pruned)
+      summary.pruned = std::move(*pruned);
     else
-      summary.errors.add("the backup is saved, but older ones were not removed: " + spared.error().text);
+      summary.errors.add("the backup is saved, but older ones were not removed: " + pruned.error().text);
   }
   auto code = report_run(options, summary);
+  // A job for some buckets must not hide that the job for the others fails.
+  if (!options.buckets.empty() && (summary.point.number == 0 || !summary.point.left_out.empty())) {
+    if (options.late_after_s)
+      std::cerr << "--late-after has no effect, because the cluster's status shows only runs that have all buckets\n";
+    return code;
+  }
   report_outcome(options.nodes,
                  !summary.point.complete      ? backup_outcome::failed
                  : summary.point.is_partial() ? backup_outcome::partial

@@ -35,9 +35,12 @@ struct saved_bucket {
   feature needs = feature::strings;
   /// With a gap, the keys that could not be read are as the backup before has them, or not there.
   coverage covered{};
+  bool in_import = false; ///< An unfinished import had postponed the expiry of its keys.
 
   /// True if a key that the backup lacks may have existed when it began.
   bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }
+  /// True if it lacks more than the last writes of nodes that were down, so that its run has failed.
+  bool is_partial() const { return missing > 0 || !covered.gap.empty(); }
   std::string name() const;
   bool is_called(const std::string& name_or_db) const;
   /// The settings that decide how its keys are saved: "eventual, siblings", "strong, transactions: slot".

@@ -35,6 +35,22 @@ result<const backup_point*> newest_intact(const archive& backups, damage_check& 
   return nullptr;
 }
 
+/// The backups that may hold the only copy of a node's last writes to a bucket: the newest one that has read the node,
+/// and the partial ones since, which do not record whom they have read.
+result<void> add_copies_of(const archive& backups, damage_check& check, const std::string& bucket,
+                           const std::string& node, std::vector<const backup_point*>& found) {
+  CREMA_TRY(const auto* last_read, newest_intact(backups, check, [&](const backup_point& x) {
+              const auto* saved = x.find_bucket(bucket);
+              return saved != nullptr && !saved->is_partial() && saved->covered.unread.count(node) == 0;
+            }));
+  found.push_back(last_read);
+  for (const auto& x : backups.points())
+    if (const auto* saved = x.find_bucket(bucket);
+        x.complete && saved != nullptr && saved->is_partial() && (last_read == nullptr || x.number > last_read->number))
+      found.push_back(&x);
+  return {};
+}
+
 result<std::vector<const backup_point*>> last_whole_ones(const archive& backups, damage_check& check) {
   std::vector<const backup_point*> found;
   CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [](const backup_point& x) {
@@ -49,6 +65,11 @@ result<std::vector<const backup_point*>> last_whole_ones(const archive& backups,
                 const auto* bucket = x.find_bucket(name);
                 return bucket != nullptr && !bucket->may_lack_keys();
               }));
+    const auto& all = backups.points();
+    auto newest = std::find_if(all.rbegin(), all.rend(),
+                               [&name](const auto& x) { return x.complete && x.find_bucket(name) != nullptr; });
+    for (const auto& node : newest != all.rend() ? newest->find_bucket(name)->covered.lacking : std::set<std::string>{})
+      CREMA_CHECK(add_copies_of(backups, check, name, node, found));
   }
   return found;
 }
@@ -79,8 +100,8 @@ result<void> join_chain(archive& backups, const backup_point& point, saved_bucke
 result<backup_point> detach(archive& backups, const backup_point& point) {
   auto joined = point;
   for (auto& bucket : joined.buckets)
-    if (!bucket.whole)
-      CREMA_CHECK(join_chain(backups, point, bucket));
+    if (auto done = bucket.whole ? result<void>{} : join_chain(backups, point, bucket); !done)
+      return fail(done.error().text + (backups.remove_unused(point) ? "" : "; " + backups.error()));
   if (!backups.save(joined))
     return fail(backups.error());
   return joined;
@@ -88,17 +109,17 @@ result<backup_point> detach(archive& backups, const backup_point& point) {
 
 } // namespace
 
-result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check, uint32_t count) {
-  std::vector<uint64_t> spared;
+result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count) {
+  pruning done;
   const auto& points = backups.points();
   if (!has_many_more(points, count))
-    return spared;
+    return done;
   const backup_point* oldest = nullptr;
   for (uint32_t i = 0; i < count; ++i) {
     auto below = oldest != nullptr ? oldest->number : UINT64_MAX;
     CREMA_TRY(oldest, newest_intact(backups, check, [below](const auto& x) { return x.number < below; }));
     if (oldest == nullptr)
-      return spared;
+      return done;
   }
   CREMA_TRY(auto whole_ones, last_whole_ones(backups, check));
   std::vector<const backup_point*> staying{oldest};
@@ -106,7 +127,7 @@ result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check,
   for (auto x = points.rbegin(); x != points.rend(); ++x)
     if (x->number < oldest->number && std::find(whole_ones.begin(), whole_ones.end(), &*x) != whole_ones.end()) {
       staying.push_back(&*x);
-      spared.insert(spared.begin(), x->number);
+      done.spared.insert(done.spared.begin(), x->number);
     } else if (x->number < oldest->number) {
       going.push_back(x->number);
     }
@@ -114,11 +135,14 @@ result<std::vector<uint64_t>> keep_newest(archive& backups, damage_check& check,
   for (size_t i = 0; i < staying.size() && !going.empty() && staying[i]->number > going.back(); ++i) {
     CREMA_TRY(detached.emplace_back(), detach(backups, *staying[i]));
   }
-  // From here on nothing that stays needs what goes.
+  // From here on nothing that stays needs what goes. A reader may still go by the manifests that it has read before.
+  CREMA_TRY(auto is_alone, going.empty() ? result<bool>{true} : backups.target().exclude_readers());
+  if (!is_alone)
+    return pruning{{}, true};
   if (!std::all_of(going.begin(), going.end(), [&](uint64_t number) { return backups.drop(number); }) ||
       !std::all_of(detached.begin(), detached.end(), [&](const auto& x) { return backups.remove_unused(x); }))
     return fail(backups.error());
-  return spared;
+  return done;
 }
 
 } // namespace crema::cli

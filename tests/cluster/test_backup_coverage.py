@@ -3,6 +3,8 @@
 import json
 import os
 import pty
+import shutil
+import socket
 import subprocess
 
 from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
@@ -114,6 +116,42 @@ class StaleNodes(CoverageCase):
         shown = self.tool([near], "restore", "saved", "--at", 3, "--overwrite", "--dry-run")
         self.assertIn("keys may be missing", shown.stdout + shown.stderr)
 
+    def test_a_member_that_is_being_refilled_makes_no_majority(self):
+        cluster = self.cluster(buckets=[{"name": "default", "db": 0, "sloppy": False}], partitions=8)
+        n1, n2, n3 = cluster
+        self.put(n1, 0, named("old"))
+        self.level(n1)
+        n3.kill()
+        self.put(n1, 0, named("new"))
+        self.backup([n1])
+        n1.kill()
+        n2.kill()
+        shutil.rmtree(n2.entry["data_dir"])
+        n3.start()
+        n2.start()
+        n3.wait_ready()
+        wait_until(lambda: n3.sees("n2", "up"), SETTLES, "two members are up")
+        told = self.backup([n3], "--timeout", 1, code=1)
+        self.assertEqual((told["state"], told["keys"], told["gone"]), ("partial", 80, 0))
+        self.assertIn("2 of 3 members cannot be read: n1, n2", told["marks"][0])
+
+    def test_pruning_keeps_the_last_writes_of_a_node_that_is_gone(self):
+        network = Network(self, 3)
+        cluster = self.cluster(network=network, buckets=[{"name": "feed", "db": 0, "mode": "causal"}], partitions=8)
+        near, far = cluster["n1"], cluster["n3"]
+        self.put(near, 0, named("old"))
+        self.level(near)
+        self.backup([near])
+        network.cut(2)
+        wait_until(lambda: list(far.members().values()).count("up") == 1, SETTLES, "n3 is alone")
+        self.put(far, 0, named("far"))
+        self.backup([far], "--timeout", 1, code=1)
+        far.kill()
+        for _ in range(2):
+            self.backup([near], "--keep", 1)
+        self.assertEqual([(x["backup"], x["keys"]) for x in self.listed(near)], [(1, 40), (2, 80), (4, 40)])
+        self.tool([near], "backup", "saved", "--check")
+
     def test_writes_that_only_fallbacks_and_one_owner_have(self):
         buckets = [{"name": "default", "db": 0, "n": 2, "r": 1, "w": 1}, {"name": "strict", "db": 1, "sloppy": False}]
         cluster = self.cluster(4, buckets=buckets, partitions=8, sync={"interval_ms": 2000})
@@ -191,6 +229,16 @@ class LostBuckets(CoverageCase):
         told = self.backup([node], "--timeout", 1, code=1)
         self.assertEqual((told["state"], [b["keys"] for b in told["buckets"]]), ("partial", [0, 40]))
 
+    def test_a_mark_names_each_node_that_is_down(self):
+        cluster = self.cluster(5, buckets=[{"name": "default", "db": 0, "mode": "strong", "n": 1}], partitions=16)
+        self.put(cluster["n1"], 0, named("k"))
+        for name in ("n2", "n3"):
+            cluster[name].kill()
+        for name in ("n2", "n3"):
+            cluster.wait_down(name, SETTLES)
+        errors = self.dumped([cluster["n1"]], "--timeout", 1, code=1)[1]
+        self.assertEqual([name for name in ("n1", "n2", "n3", "n4") if name in errors], ["n2", "n3"], errors)
+
     def test_the_other_buckets_and_partitions_are_saved(self):
         buckets = [{"name": "default", "db": 0, "n": 1, "r": 1, "w": 1}, {"name": "cache", "db": 1, "mode": "strong", "n": 1},
                    {"name": "jobs", "db": 2, "mode": "strong", "transactions": "bucket", "n": 1},
@@ -222,7 +270,7 @@ class LostBuckets(CoverageCase):
         self.assertEqual((chosen["state"], chosen["changed"]), ("complete", 0))
         self.assertEqual(chosen["marks"], ["--bucket has left out default, cache, jobs"])
         self.assertIn("there is no bucket", self.backup([node], "--bucket", "orders,nonsense", code=1)["errors"][0])
-        self.assertEqual([x["backup"] for x in self.listed(node)], [1, 3], "the last whole backup stays")
+        self.assertEqual([x["backup"] for x in self.listed(node)], [1, 2, 3], "the last whole backup stays, and the newer keys of default")
         lost.start()
         cluster.wait_ready()
         self.assertEqual(self.restored(node, "orders"), named("old") | named("new"))
@@ -264,6 +312,16 @@ class Files(CoverageCase):
         self.backup([self.node], "--keep", 2)
         self.assertEqual([x["backup"] for x in self.listed(self.node)], [4, 5])
 
+    def test_a_pruning_that_fails_leaves_no_copy_behind(self):
+        for db in (0, 1):
+            self.put(self.node, db, named("a"))
+        for _ in range(2):
+            self.backup([self.node])
+        (self.saved / "0002" / "carts+all-1.keys.zst").mkdir()  # The second bucket's copy cannot be written.
+        self.assertIn("older ones were not removed", self.backup([self.node], "--keep", 2, code=1)["errors"][0])
+        self.assertEqual([x.name for x in (self.saved / "0002").iterdir()], ["backup.json"])
+        self.assertEqual(self.restored(self.node, "default", "--at", 2), named("a"))
+
     def test_pruning_keeps_the_last_copy_of_each_bucket(self):
         self.put(self.node, 1, named("a"))
         self.backup([self.node], "--bucket", "carts")
@@ -282,6 +340,28 @@ class Files(CoverageCase):
         self.assertEqual(self.node.ask("ACL", "DELUSER", "app"), 1)
         self.tool([self.node], "restore", "saved")
         self.assertEqual(self.node.ask("ACL", "LIST"), rules)
+
+    def test_a_damaged_manifest_is_named_with_the_way_out(self):
+        self.backup([self.node])
+        self.damage("0001/backup.json")
+        self.backup([self.node], "--keep", 1)
+        self.assertIn("or delete saved/0001", self.tool([self.node], "backup", "saved", "--list", code=1).stderr)
+        shutil.rmtree(self.saved / "0001")
+        self.tool([self.node], "backup", "saved", "--check")
+
+    def test_a_node_that_fails_at_the_first_question_is_passed_over(self):
+        listener = socket.create_server(("127.0.0.1", 0))
+        self.addCleanup(listener.close)
+        address = f"127.0.0.1:{listener.getsockname()[1]},{self.node.host}:{self.node.port}"
+        with subprocess.Popen([BINARY, "dump", "--quiet", "--address", address]) as dump:
+            listener.settimeout(SETTLES)
+            with listener.accept()[0] as client, socket.create_connection((self.node.host, self.node.port)) as node:
+                while b"KV.STATUS" not in (request := client.recv(4096)):
+                    self.assertTrue(request)
+                    node.sendall(request)
+                    client.sendall(node.recv(4096))
+            listener.close()
+            self.assertEqual(dump.wait(SETTLES), 0)
 
     def test_a_terminal_shows_the_progress(self):
         self.put(self.node, 0, named("a", 2000))

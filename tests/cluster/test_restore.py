@@ -26,6 +26,16 @@ class Users(BackupCase):
         self.assertRegex(target["n1"].ask("ACL", "LIST")[-1], rb"resetbuckets bucket:6 bucket:9 \+@all \(.*resetbuckets bucket:4 -@all")
         self.assertRegex(said, "user reports gets db 6 instead of 1.*loses db 5")
 
+    def test_rules_for_select_follow_their_bucket_too(self):
+        source = self.cluster(1, buckets=buckets("default", "stats"), partitions=8)
+        source["n1"].ask("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@read", "+select|1", "(+select|1)", "(+get +select|3)")
+        self.crema(source, "backup", "saved")
+        target = self.cluster(1, buckets=buckets("default", "payroll", None, "secrets"), partitions=8)
+        self.assertRegex(self.crema(target, "restore", source.directory / "saved")[1], "user app gets db 2 instead of 1.*loses db 3")
+        with target["n1"].client() as client:
+            client.call("AUTH", "app", "any")
+            self.assertEqual([client.call("SELECT", db) == "OK" for db in (1, 2, 3)], [False, True, False])
+
     def test_many_users_take_few_epochs(self):
         source, target = (self.cluster(1, buckets=buckets("default"), partitions=8) for _ in range(2))
         self.assertEqual(source["n1"].ask("KV.ACL", "".join(f"user u{i} on nopass ~u{i}:* +@read\n" for i in range(3000))), "OK")
@@ -47,6 +57,16 @@ class Shapes(BackupCase):
         self.assertEqual(json.loads(self.crema(target, "restore", saved, "--json")[0])["restored"], 100)
         self.assertEqual({x["name"]: x["transactions"] for x in target["n1"].status()["buckets"]}, {"shop": "slot", "copy": "bucket"})
         self.check_filled(target["n1"], 100)
+
+    def test_a_bucket_that_lacks_its_budget_is_named_with_the_cure(self):
+        source = self.cluster(1, buckets=buckets("cache", mode="strong", maxmemory=1 << 22, maxmemory_policy="allkeys-lru"), partitions=8)
+        self.crema(source, "backup", "saved")
+        target = self.cluster(1, buckets=buckets("cache", mode="strong"), partitions=8)
+        restore = ("restore", source.directory / "saved", "--quiet")
+        cure = self.crema(target, *restore)[1].partition("crema ctl ")[2].split()
+        self.assertEqual(target["n1"].ctl(*cure).returncode, 0, cure)
+        self.assertEqual(target["n1"].status()["buckets"][0]["maxmemory"], 1 << 22)
+        self.assertEqual(self.crema(target, *restore)[1], "")
 
     def test_all_siblings_come_back_also_beyond_the_limit_for_clients(self):
         kinds = [{"name": mode, "db": db, "mode": mode, "conflict": "siblings"} for db, mode in enumerate(("eventual", "causal"))]
@@ -70,7 +90,57 @@ class Shapes(BackupCase):
             self.assertEqual([self.content(node, db) for db in range(2)], saved, words)
 
 
+class Expiry(BackupCase):
+    def test_a_hash_whose_fields_have_all_expired_replaces_no_key(self):
+        cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
+        node = cluster["n1"]
+        ends = int(time.time() * 1000 + 2500 * SLOWNESS)
+        for key, value in ("small", "v"), ("large", "v" * 700_000), ("mixed", "v" * 700_000):
+            node.ask("HSET", key, *(["lasting", 1] if key == "mixed" else []), "a", value, "b", value, "c", value)
+            self.assertEqual(node.ask("HPEXPIREAT", key, ends, "FIELDS", 3, "a", "b", "c"), [1, 1, 1])
+        self.crema(cluster, "backup", "saved")
+        self.crema(cluster, "dump", "--output", "keys.jsonl")
+        wait_until(lambda: time.time() * 1000 > ends, 10 * SLOWNESS, "the fields have expired")
+        node.ask("MSET", "small", "live", "large", "live", "mixed", "live")
+        report = json.loads(self.crema(cluster, "restore", "saved", "--overwrite", "--json")[0])
+        self.assertEqual((report["restored"], report["expired"]), (1, 2))
+        self.assertIn("2 keys have expired", self.crema(cluster, "load", "keys.jsonl")[1])
+        self.assertEqual([node.ask("MGET", "small", "large"), node.ask("HKEYS", "mixed"), node.ask("DBSIZE")],
+                         [[b"live"] * 2, [b"lasting"], 3])
+
+
 class Marks(BackupCase):
+    def test_exact_warns_of_the_last_writes_of_a_node_that_was_down(self):
+        cluster = self.cluster(buckets=[{"name": "feed", "db": 0, "mode": "causal"}], partitions=8)
+        node = cluster["n1"]
+        self.fill(node, 20)
+        node.ctl("sync-point")
+        cluster["n3"].terminate()
+        self.crema(cluster, "backup", "saved")
+        cluster["n3"].start().wait_ready()
+        wait_until(lambda: node.sees("n3", "up"), 20 * SLOWNESS, "the node is back")
+        node.ask("SET", "later", 1)
+        node.ctl("sync-point")
+        self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", code=1)[1], "(?s)writes that only n3 had.*pass --yes")
+        self.assertEqual(json.loads(self.crema(cluster, "restore", "saved", "--exact", "--yes", "--json")[0])["removed"], 1)
+
+    def test_an_unfinished_import_is_named(self):
+        cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
+        cluster["n1"].ask("SET", "crema:import", "position")
+        self.assertIn("import --finish", self.crema(cluster, "backup", "saved")[1])
+        cluster["n1"].ask("DEL", "crema:import")
+        self.assertEqual(self.crema(cluster, "backup", "saved")[1], "")
+        self.assertIn("import --finish", self.crema(cluster, "restore", "saved", "--at", 1, "--quiet")[1])
+
+    def test_a_mark_about_settings_points_to_no_older_backup(self):
+        cluster = self.cluster(1, buckets=buckets("default"), partitions=8)
+        self.crema(cluster, "backup", "saved")
+        cluster["n1"].ask("ACL", "SETUSER", "default", "-function")
+        self.crema(cluster, "backup", "saved")
+        said = self.crema(cluster, "restore", "saved", "--dry-run")[1]
+        self.assertIn("function libraries are not in this backup", said)
+        self.assertNotIn("--at", said)
+
     def test_a_partial_backup_is_named_as_such_and_removes_no_key(self):
         cluster = self.cluster(buckets=buckets("spread", "other"), partitions=8)
         node = cluster["n1"]

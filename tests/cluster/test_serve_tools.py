@@ -73,7 +73,7 @@ class ServeTools(ClusterCase):
             self.assert_error(client.call("KV.ACL", "", "DROP"), "NOPERM")
 
     def test_config_check_agrees_with_a_start_and_writes_nothing(self):
-        node = Served(self).add()
+        node = Served(self).add().start().wait_ready()
 
         def check(*options, code=0):
             before = snapshot(node.cwd)
@@ -119,9 +119,26 @@ class ServeTools(ClusterCase):
         nodes.wait_safe()
         self.assertEqual(self.crema(first, "get", "k", "--address", first.address, "--cacert", "tls/ca.crt"), "v\n")
 
+    def test_a_user_who_may_only_read_saves_the_shared_budget(self):
+        node = Served(self).add().start().wait_ready()
+        rights = "+@read +select +info +kv.ready +kv.status +kv.events +acl|list +config|get +function|list"
+        self.assertEqual(node.ask("ACL", "SETUSER", "backup", "on", ">secret", "~*", *rights.split()), "OK")
+        saved, expected = self.directory() / "saved", {}
+        for number, (name, value) in enumerate([("maxmemory-policy", "allkeys-lru"), ("maxmemory", "9000000")], 1):
+            self.assertEqual(node.ask("CONFIG", "SET", name, value), "OK")
+            expected[name] = value
+            self.crema(node, "backup", saved, "--address", f"redis://backup:secret@{node.address}")
+            point = json.loads((saved / f"{number:04}" / "backup.json").read_text())
+            self.assertEqual(point.get("refused", []), [])
+            self.assertLessEqual(expected.items(), {x["name"]: x["value"] for x in point["script_times"]}.items())
+        empty = Served(self).add().start().wait_ready()
+        self.assertNotIn("maxmemory", self.crema(empty, "restore", saved, "--address", empty.address))
+        self.assertEqual(empty.ask("CONFIG", "GET", "maxmemory")[1], b"9000000")
+
     def test_a_detached_copy_runs_beside_its_original(self):
         nodes, copies = self.three(), Served(self)
         self.assertEqual(nodes.running()[0].ask("SET", "k", "original"), "OK")
+        self.assertEqual(nodes.running()[0].ask("KV.EVENTS", "BACKUP", "complete"), "OK")
         names = [node.status()["node"] for node in nodes]
         for node in nodes:
             node.terminate()
@@ -134,5 +151,6 @@ class ServeTools(ClusterCase):
             copy.start()
         copy = copies.wait_safe().running()[0]
         self.wait_value(copy, "k", b"original")
+        self.assertEqual(["backup" in x.status() for x in (nodes.running()[0], copy)], [True, False])
         self.assertEqual(copy.ask("SET", "k", "copy"), "OK")
         self.wait_value(nodes.wait_safe().running()[0], "k", b"original")
