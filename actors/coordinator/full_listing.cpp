@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace crema {
@@ -28,7 +29,8 @@ public:
     std::vector<node_id> up;
     for (const auto& m : nodes.ring().members) {
       voters_ += m.votes() ? 1 : 0;
-      voters_up_ += m.votes() && nodes[m.id].usable ? 1 : 0;
+      if (m.votes() && nodes[m.id].usable)
+        voters_up_.insert(m.id);
       if (nodes.reachable(m.id) && (is_owner(m.id) || !nodes[m.id].relayed)) // Relays pass on no clocks.
         up.push_back(m.id);
       else if (counts_for_quorums(m.id))
@@ -120,8 +122,10 @@ private:
   }
 
   void judge() {
-    for (const auto& [node, state] : unread_)
+    for (const auto& [node, state] : unread_) {
       sources_.unread.push_back(port_.name_of(node));
+      voters_up_.erase(node); // For example, it is being refilled.
+    }
     auto states = joined(unread_, ", ", [this](const auto& x) { return port_.name_of(x.first) + " " + x.second; });
     auto holder = std::find_if(hints_.begin(), hints_.end(), [](const auto& x) { return !x.second.empty(); });
     sources_.coverage = write_coverage::partial;
@@ -132,9 +136,9 @@ private:
     else if (holder != hints_.end())
       sources_.why = port_.name_of(holder->first) + " has writes that it has not handed to an owner yet";
     else
-      sources_.coverage = protocol::coverage_of(unread_.size(), w_, voters_up_, voters_);
+      sources_.coverage = protocol::coverage_of(unread_.size(), w_, voters_up_.size(), voters_);
     if (sources_.coverage == write_coverage::partial && sources_.why.empty())
-      sources_.why = fmt::format("only {} of {} members can be reached: {}", voters_up_, voters_, states);
+      sources_.why = fmt::format("only {} of {} members can be reached: {}", voters_up_.size(), voters_, states);
   }
 
   listing_port& port_;
@@ -142,7 +146,8 @@ private:
   bool sloppy_, is_convergent_;
   std::vector<node_id> owners_;
   size_t w_;
-  size_t voters_ = 0, voters_up_ = 0;
+  size_t voters_ = 0;
+  std::set<node_id> voters_up_;
   size_t awaited_ = 0;                    // One more while requests are being sent, because a refusal can come at once.
   std::map<node_id, const char*> unread_; // With the state of each.
   std::map<node_id, protocol::dot_clock> hints_; // The writes that no owner has accounted for yet.

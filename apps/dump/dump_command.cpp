@@ -211,6 +211,7 @@ private:
     if (!dump_by_scan(scan, keys))
       return false;
     std::vector<bucket_scan::request> requests;
+    requests.reserve(keys.size());
     for (const auto& key : keys)
       requests.push_back({key, {{"KV.VERSION", key, "VALUES"}}});
     auto done = scan.read(requests, [&](size_t i, std::vector<resp_reply>& replies) {

@@ -1,6 +1,5 @@
 #include "apps/transfer/bucket_scan.hpp"
 
-#include "apps/ctl/ctl_client.hpp"
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/text.hpp"
@@ -26,24 +25,6 @@ bool is_unavailable(const resp_reply& x) {
 
 bool has_coverage(const resp_reply& row, protocol::write_coverage x) {
   return row.elements[1].text == protocol::write_coverage_words.at(static_cast<size_t>(x));
-}
-
-/// A node counts every member that is up towards its majority, also one that is being refilled and cannot be read.
-/// @returns why no majority was read; empty if one was.
-std::string why_no_majority(const nlohmann::json& status, const std::vector<resp_reply>& unread) {
-  size_t voters = 0;
-  std::vector<std::string> absent;
-  for (const auto& m : list_in(status, "members")) {
-    if (is_vacated_and_down(m))
-      continue;
-    ++voters;
-    auto name = text_in(m, "name");
-    if (std::any_of(unread.begin(), unread.end(), [&name](const auto& x) { return x.text == name; }))
-      absent.push_back(std::move(name));
-  }
-  return 2 * absent.size() < voters
-             ? ""
-             : fmt::format("{} of {} members cannot be read: {}", absent.size(), voters, joined(absent));
 }
 
 std::vector<resp_reply> errors_for(const bucket_scan::request& x, const std::string& why) {
@@ -131,7 +112,7 @@ result<resp_reply> bucket_scan::list(const std::string& cursor) {
   if (fields.size() > 2)
     take_left_out(fields[2].elements);
   if (asks_all_owners_)
-    CREMA_CHECK(take_sources(fields[3].elements));
+    take_sources(fields[3].elements);
   return std::move(*page);
 }
 
@@ -168,24 +149,17 @@ void bucket_scan::take_left_out(const std::vector<resp_reply>& rows) {
 }
 
 /// A row is [partition, coverage, owners, unread members, cause].
-result<void> bucket_scan::take_sources(const std::vector<resp_reply>& rows) {
-  std::optional<nlohmann::json> status;
+void bucket_scan::take_sources(const std::vector<resp_reply>& rows) {
   for (const auto& row : rows) {
     auto partition = static_cast<uint32_t>(row.elements[0].integer);
     auto& command = sources_[partition] = {"KV.READFROM"};
     for (const auto& owner : row.elements[2].elements)
       command.push_back(owner.text);
     auto has_majority = has_coverage(row, protocol::write_coverage::majority);
-    if (has_majority && !status)
-      status = nodes_.ask_status();
-    if (has_majority && !status)
-      return lost();
     if (command.size() == 1 && scope_.reachable) {
       left_out_[row.elements[4].text].push_back(partition);
     } else if (!has_majority && !has_coverage(row, protocol::write_coverage::quorums)) {
       gaps_.emplace(partition, row.elements[4].text);
-    } else if (auto why = has_majority ? why_no_majority(*status, row.elements[3].elements) : ""; !why.empty()) {
-      gaps_.emplace(partition, std::move(why));
     } else {
       for (const auto& member : row.elements[3].elements) {
         covered_.unread.insert(member.text);
@@ -194,7 +168,6 @@ result<void> bucket_scan::take_sources(const std::vector<resp_reply>& rows) {
       }
     }
   }
-  return {};
 }
 
 result<void> bucket_scan::give_up_all_owners() {

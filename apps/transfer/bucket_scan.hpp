@@ -66,7 +66,7 @@ private:
   /// True if the page lacks the writes of a member that is up, and that may soon be read.
   bool is_worth_repeating(const std::vector<resp_reply>& rows);
   void take_left_out(const std::vector<resp_reply>& rows);
-  result<void> take_sources(const std::vector<resp_reply>& rows);
+  void take_sources(const std::vector<resp_reply>& rows);
   result<void> give_up_all_owners();
   /// Learns again which owners to ask, from the beginning of the last page up to this key.
   result<void> renew_sources(const std::string& key);

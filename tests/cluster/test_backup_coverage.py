@@ -133,7 +133,7 @@ class StaleNodes(CoverageCase):
         wait_until(lambda: n3.sees("n2", "up"), SETTLES, "two members are up")
         told = self.backup([n3], "--timeout", 1, code=1)
         self.assertEqual((told["state"], told["keys"], told["gone"]), ("partial", 80, 0))
-        self.assertIn("2 of 3 members cannot be read: n1, n2", told["marks"][0])
+        self.assertIn("only 1 of 3 members can be reached: n1 down, n2 incomplete", told["marks"][0])
 
     def test_pruning_keeps_the_last_writes_of_a_node_that_is_gone(self):
         network = Network(self, 3)
