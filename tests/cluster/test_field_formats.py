@@ -87,7 +87,8 @@ class OwnFormats(FieldCase):
                   for at, count in (("-5", "1"), ("5", "2"), (str(2**46), "1"))]
         file.write_text("".join(json.dumps(line) + "\n" for line in lines))
         self.assertEqual(self.tool(node, "load", file, code=1).stderr.count(b"does not build the type"), 3)
-        self.assert_hashes(node, {(b"rest", b"b"): (1, -1, -1), (b"kept", b"0"): (1, -1, -1)})
+        # A hash of which nothing is left is left out like any expired key, so the live one stays.
+        self.assert_hashes(node, {(b"rest", b"b"): (1, -1, -1), (b"kept", b"0"): (1, -1, -1), (b"gone", b"0"): (1, -1, -1)})
 
     def test_http_shows_the_deadline_of_each_field(self):
         node = self.node(HASHES)

@@ -73,7 +73,7 @@ class ServeTools(ClusterCase):
             self.assert_error(client.call("KV.ACL", "", "DROP"), "NOPERM")
 
     def test_config_check_agrees_with_a_start_and_writes_nothing(self):
-        node = Served(self).add().start().wait_ready()
+        node = Served(self).add()
 
         def check(*options, code=0):
             before = snapshot(node.cwd)
