@@ -111,7 +111,10 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.overlap_seeds COMMAND crema sim --overlaps --seeds 1..35 --quiet)
     add_test(NAME simulation.second_replacement COMMAND crema sim --overlaps --seed 196 --quiet)
     add_test(NAME simulation.repair_in_two_steps COMMAND crema sim --seed 300189 --minutes 1 --quiet)
-    set_tests_properties(simulation.repair_in_two_steps PROPERTIES ${seeds_properties} LABELS seeds)
+    add_test(NAME simulation.vacated_newcomer COMMAND crema sim --overlaps --seed 500286 --quiet)
+    add_test(NAME simulation.hung_disk_misses_a_returned_vote COMMAND crema sim --overlaps --seed 501935 --quiet)
+    set_tests_properties(simulation.repair_in_two_steps simulation.vacated_newcomer simulation.hung_disk_misses_a_returned_vote
+      PROPERTIES ${seeds_properties} LABELS seeds)
     set_tests_properties(simulation.fixed_seeds.short simulation.random_seeds.short simulation.site_seeds simulation.overlap_seeds
       simulation.second_replacement PROPERTIES ${seeds_properties} LABELS seeds)
     if(NOT CREMA_SANITIZE)

@@ -22,8 +22,9 @@ void for_each_record(Visit visit) {
 
 /// Such a member is like a node that has yet to join: it has no vote, and is refused if it cannot read the ring.
 bool is_unseen_newcomer(const ring_manager_state& st, const protocol::member& m) {
-  return m.state == protocol::member_state::joining && m.id != st.env->self && st.peers.count(m.id) == 0 &&
-         st.upgraded.begin()->second.count(m.id) == 0;
+  // Ids grow, so this node would have met a later member that had run before it was vacated.
+  auto is_new = m.state == protocol::member_state::joining || (m.is_vacated() && st.env->self < m.id);
+  return is_new && m.id != st.env->self && st.peers.count(m.id) == 0 && st.upgraded.begin()->second.count(m.id) == 0;
 }
 
 /// The members that are not known to speak this version.

@@ -56,6 +56,17 @@ node_standing standing_among(const ring& ring, const std::set<node_id>& up) {
                                                                           : node_standing::cut_off;
 }
 
+/// A vacated member that is back votes again at once. A node whose disk hangs cannot store the epoch that says so.
+bool serve_by_themselves(const ring& ring, const node_facts& facts, const std::set<node_id>& peers) {
+  auto is_back = [&peers](const member& m) { return m.state == member_state::vacated && peers.count(m.id) > 0; };
+  if (facts.fault.why.empty() || std::none_of(ring.members.begin(), ring.members.end(), is_back))
+    return standing_among(ring, peers) != node_standing::cut_off;
+  auto later = ring;
+  for (auto& m : later.members)
+    m.state = is_back(m) ? member_state::returned : m.state;
+  return standing_among(later, peers) != node_standing::cut_off;
+}
+
 /// True if this node lacks a local quorum, and a peer that could be Sentinel's master lacks none.
 bool another_zone_serves_better(const ring& ring, const node_facts& facts) {
   auto has_local_quorums = [&](node_id node) {
@@ -246,7 +257,7 @@ node_condition assess(const ring& ring, const node_facts& facts) {
 
   fit.erase(facts.self);
   x.others = addresses_for_clients(ring, facts, fit);
-  x.others_serve = !x.others.empty() && standing_among(ring, fit) != node_standing::cut_off;
+  x.others_serve = !x.others.empty() && serve_by_themselves(ring, facts, fit);
   return x;
 }
 
