@@ -31,6 +31,7 @@ protocol::vacating_outlook outlook_of(ring_manager_state& st) {
                                  st.vacating.watch->update(st.ring(), own, st.now())};
   if (protocol::may_plan_vacating(st.ring(), facts)) { // The sizes take a pass over the ring.
     add_disks(st, facts);
+    facts.lacks_votes = st.orders.lacked_majority();
     for (const auto& [index, report] : st.sizes->reports())
       facts.reported_in[static_cast<node_id>(index)] = report.epoch_voted;
     facts.too_old = too_old_for_settings(st, first_with_sites, "vacating needs");

@@ -100,6 +100,10 @@ private:
   void note_outcome(const vacating_attempt& due, const vacating_attempt& soon) {
     for (auto node : soon.members) {
       auto& note = out_.notes[node];
+      if (is_overdue(node) && facts_.lacks_votes) {
+        note = "is not vacated: too few members can vote. One with a new disk may need `crema ctl force-epoch`";
+        continue;
+      }
       note = is_overdue(node) ? "is about to be vacated" : "will be vacated in " + in_whole_seconds(time_left(node));
       if (auto stuck = soon.stuck.find(node); stuck != soon.stuck.end())
         note += ", except for the copies that cannot move: " + stuck->second;

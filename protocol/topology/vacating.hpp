@@ -25,6 +25,7 @@ struct vacating_facts {
   planning plan{};
   std::set<node_id> full{};                  ///< The members whose disks refuse more data.
   std::map<node_id, uint64_t> reported_in{}; ///< The epoch of each member's report behind `plan.doubts`.
+  bool lacks_votes = false;                  ///< The last proposal found no majority, although one may be up.
 };
 
 struct vacating_outlook {

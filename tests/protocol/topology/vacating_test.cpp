@@ -542,6 +542,14 @@ TEST(Vacating, GivesAShareToAMemberThatHasHandedOverItsWrites) {
   EXPECT_EQ(c.places_of(3), 48U);
 }
 
+TEST(Vacating, PromisesNothingAfterAProposalHasFoundNoMajority) {
+  cluster c{4};
+  c.facts.lacks_votes = true;
+  c.down = {3};
+  ASSERT_TRUE(c.pass(7)) << "it is still proposed";
+  EXPECT_NE(c.note(3).find("is not vacated: too few members can vote"), std::string::npos) << c.note(3);
+}
+
 TEST(Vacating, LetsAReturnedMemberStandInForTheNextAbsentOne) {
   cluster c{4};
   c.vacate(3);
