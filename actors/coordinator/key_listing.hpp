@@ -38,7 +38,7 @@ public:
 };
 
 void list_keys(listing_port& port, list_query query);
-/// What an owner is asked for a page.
+/// The request to an owner for one page of keys.
 scrub_request listing_request(const key_query& query);
 
 } // namespace crema

@@ -74,8 +74,8 @@ struct held_vnode {
   bool may_have_garbage = true;                         // Among the rows of large convergent keys.
   std::string swept_until;                              // The last of those that was erased.
   key_ranges lost;                                      // The points of the keys that damage has taken.
-  protocol::key_remnants remnants;                      // Of the record.
-  protocol::dot_clock forgotten;                        // Of the record.
+  protocol::key_remnants remnants;                      // The lost keys that still have sound slots.
+  protocol::dot_clock forgotten;                        // Writes of lost keys that another copy has to bring.
   protocol::vnode_state sound_state =
       protocol::vnode_state::unsure; // While it is damaged: the state that it returns to.
 

@@ -1,4 +1,4 @@
-// What `crema backup` prints, as text or as JSON. Errors and warnings go to standard error in both forms.
+// The output of `crema backup`, as text or as JSON. Errors and warnings go to standard error in both forms.
 #pragma once
 
 #include "apps/backup/backup_run.hpp"

@@ -137,7 +137,7 @@ bool backup_run::may_read_all() {
   return why_.empty();
 }
 
-/// What the backup before has need not be read again, if all its files are intact, and the bucket still the same.
+/// A run can build on the previous backup if all its files are intact, and the bucket is still the same.
 void backup_run::choose_chain(saved_bucket bucket) {
   const auto* before = archive_.find(point_.number - 1);
   const auto* known = before != nullptr ? before->find_bucket(bucket.name()) : nullptr;

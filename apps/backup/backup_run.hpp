@@ -26,7 +26,7 @@ struct backup_options : transfer_options {
   bool full = false, list = false, check = false, json = false;
 };
 
-/// What a run has done.
+/// The result of a backup run.
 struct backup_summary {
   backup_point point; ///< Its number is 0 if the run has not begun, and it is not `complete` if the run has stopped.
   uint64_t changed = 0, gone = 0;

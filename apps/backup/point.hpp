@@ -70,7 +70,7 @@ struct backup_point {
   uint64_t bytes() const; ///< Of its own files.
 };
 
-/// What a backup may lack, in sentences: the warnings, and then the notes.
+/// The marks of a backup, as sentences: the warnings, and then the notes.
 /// @param bucket a name or db: only what concerns this one.
 std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket = "");
 /// The causes of is_partial(), the members whose last writes may be missing, and the settings that were refused.

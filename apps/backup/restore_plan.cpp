@@ -219,7 +219,7 @@ private:
   uint64_t nodes_;
   bool has_groups_;
   std::vector<saved_bucket> there_;
-  std::set<uint64_t> dbs_;      ///< That are taken.
+  std::set<uint64_t> dbs_;      ///< The db numbers in use.
   std::set<std::string> empty_; ///< The buckets that are known to have no keys.
 };
 
