@@ -60,19 +60,6 @@ std::optional<agreement_message> from_wire(const ring_message& x) {
   return m;
 }
 
-constexpr const char* record_name = "agreement";
-constexpr const char* record_base_name = "agreement-base";
-constexpr const char* sealed_name = "sealed"; // On disk, since this is persisted: u64 directory.
-
-storage::status sync_record(storage::store& store, std::string_view record, std::optional<std::string_view> new_base) {
-  auto batch = store.make_batch();
-  batch->put_meta(record_name, record);
-  if (new_base)
-    batch->put_meta(record_base_name, *new_base);
-  auto written = store.write(*batch);
-  return written.ok() ? store.sync() : written;
-}
-
 } // namespace
 
 protocol::ring_ptr ring_values::decoded(const std::string& value) const {
@@ -92,24 +79,6 @@ void ring_manager_state::send(node_id to, agreement_message m) {
     self->send(found->second.ring_manager, to_wire(env->self, found->second.version, m));
 }
 
-bool ring_manager_state::persist(const protocol::agreement_record& record) {
-  if (protocol::planted(protocol::bug::vote_unsaved) && record.number == newest->epoch)
-    return true;
-  if (!ring().stores(protocol::stored_formats[protocol::stored_format::ring_patches]))
-    return note_write(save_ring_record(*store, protocol::encode(record)));
-  auto [patched, new_base] = patcher.patch(record);
-  auto written = sync_record(*store, patched, new_base);
-  if (!written.ok())
-    patcher = {};
-  return note_write(written);
-}
-
-bool ring_manager_state::note_write(const storage::status& written) {
-  if (!std::exchange(store_fails, !written.ok()) && store_fails)
-    env->log->critical("the store failed: {}", written.error);
-  return written.ok();
-}
-
 void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) {
   auto before = std::exchange(newest, values.decoded(value));
   env->log->info("epoch {}: {}", newest->epoch, describe_change(*before, *newest));
@@ -127,26 +96,6 @@ void ring_manager_state::attempt_ended(uint64_t request, const protocol::agreeme
 }
 
 namespace {
-
-bool load_sealed(const storage::store& store, uint64_t directory) {
-  auto stored = store.get_meta(sealed_name).object.value_or("");
-  protocol::byte_reader in{stored};
-  return in.u64() == directory && in.finished();
-}
-
-/// Those who have bound this node to its directory may be gone for good when it is to vote for the first time.
-void seal(ring_manager_state& st) {
-  if (st.directories.sealed || st.agreed->number() > 1)
-    return;
-  std::string bytes;
-  protocol::byte_writer{bytes}.u64(st.directories.own);
-  auto batch = st.store->make_batch();
-  batch->put_meta(sealed_name, bytes);
-  if (!st.note_write(st.store->write(*batch)))
-    return;
-  st.directories.sealed = true;
-  st.agreed->set_sealed(true);
-}
 
 /// To be called after whatever may have had effects.
 void settle(ring_manager_self self) {
@@ -482,28 +431,6 @@ void propose(ring_manager_self self, protocol::ring next, pending_orders::order 
 
 caf::actor spawn_ring_manager(caf::actor_system& system, ring_manager_options options) {
   return system.spawn(ring_manager, std::move(options));
-}
-
-storage::status save_ring_record(storage::store& store, const std::string& record) {
-  return sync_record(store, record, std::nullopt);
-}
-
-ring_record_result load_ring_record(const storage::store& store) {
-  auto stored = store.get_meta(record_name);
-  if (!stored.what.ok())
-    return {std::nullopt, stored.what.error};
-  if (!stored.object)
-    return {};
-  auto record = protocol::decode_agreement_record(*stored.object);
-  if (protocol::is_patched_record(*stored.object)) {
-    auto base = store.get_meta(record_base_name);
-    if (!base.what.ok())
-      return {std::nullopt, base.what.error};
-    record = protocol::expand_record(*stored.object, base.object.value_or(""));
-  }
-  if (!record || !protocol::decode_ring(record->value))
-    return {std::nullopt, "the stored agreement on the ring does not decode"};
-  return {std::move(record), {}};
 }
 
 } // namespace crema

@@ -122,6 +122,13 @@ using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
 /// Starts an attempt to agree on `next`. The order receives the outcome.
 void propose(ring_manager_self self, protocol::ring next, pending_orders::order order);
 
+// ring_record.cpp: the durable state.
+
+bool load_sealed(const storage::store& store, uint64_t directory);
+/// Stores that enough peers have bound this node to its data directory, because they may be gone for good by the time
+/// of its first vote.
+void seal(ring_manager_state& st);
+
 // ring_orders.cpp: requests of operators.
 
 /// Answers an operator's order, or proposes the ring that it asks for.
