@@ -55,10 +55,9 @@ std::string cause_of_block(const node_state& st, const std::string& stall) {
   if (!st.facts.avoided_by.empty())
     return {}; // The others are a majority, so an operator must not force anything.
   const auto& ring = *st.ring;
-  auto is_up = who_takes_requests(st);
   auto changes = ring.joint() || protocol::is_settling(ring);
-  if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty() && (changes || !ring.roles.empty()))
-    return "changes and failovers wait for " + protocol::with_damaged_absentees(ring, st.facts, cure);
+  if (auto cure = protocol::cure_of_minority(ring, st.facts); !cure.empty() && (changes || !ring.roles.empty()))
+    return "changes and failovers wait for " + cure;
   return stall.empty() ? "" : "the change waits for " + stall;
 }
 
@@ -108,8 +107,6 @@ nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
     entry.update(config::budget_json(budget.bytes, budget.policy));
     entry["maxmemory_shared"] = true;
   }
-  auto copies = protocol::count_copies(ring, b, st.facts);
-  entry.update({{"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
   std::map<std::string, size_t> primaries;
   for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x)
     ++primaries[st.env->name_of(x->second.primary)];
@@ -279,14 +276,6 @@ void add_incidents(const node_state& st, nlohmann::json& status) {
   }
 }
 
-/// Takes incomplete copies out of the live ones. @param ring the ring from which `status` was made.
-void discount_copies(nlohmann::json& status, const protocol::ring& ring, const protocol::node_facts& facts,
-                     const stats& s) {
-  size_t index = 0;
-  for (const auto& b : protocol::listed_buckets(ring))
-    status["buckets"][index++]["copies_live"] = protocol::count_copies(ring, b, facts, s.incomplete).live;
-}
-
 /// Adds how far each zone is behind, and what the loss of a zone would stop. @param s from the handoff actor.
 void add_zones(node_self self, nlohmann::json& status, const stats& s) {
   const auto& st = self->state;
@@ -372,6 +361,9 @@ nlohmann::json stop_check_json(const node_state& st, const protocol::backlog_rep
 /// Asks every child for its counters, adds them up by name, and answers when all have answered.
 struct gathering {
   nlohmann::json status;
+  protocol::ring_ptr ring; ///< The ring from which `status` was made.
+  protocol::node_facts facts;
+  std::map<vnode_id, std::set<node_id>> incomplete;
   std::map<std::string, uint64_t> sums;
   size_t waiting = 0;
   std::function<void(std::string)> answer;
@@ -379,6 +371,11 @@ struct gathering {
   void done() {
     if (--waiting > 0)
       return;
+    size_t index = 0;
+    for (const auto& b : protocol::listed_buckets(*ring)) {
+      auto copies = protocol::count_copies(*ring, b, facts, incomplete);
+      status["buckets"][index++].update({{"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
+    }
     if (sums["agreement_blocked"] > 0)
       status["blocked"] = cure_of_new_directories;
     sums["agreement_blocked"] = status.contains("blocked") ? 1 : 0;
@@ -393,9 +390,9 @@ std::string cure_of_stall(const node_state& st) {
   const auto& ring = *st.ring;
   if (!st.facts.avoided_by.empty() || !(ring.joint() || protocol::is_settling(ring) || ring.sharding))
     return {};
+  if (auto cure = protocol::cure_of_minority(ring, st.facts); !cure.empty())
+    return cure;
   auto is_up = who_takes_requests(st);
-  if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty())
-    return protocol::with_damaged_absentees(ring, st.facts, cure);
   const auto& leases = st.env->shared->leases;
   protocol::hindered_members hindered{{}, st.facts.exhausted, {}, st.facts.damaged};
   for (const auto& m : ring.members)
@@ -428,6 +425,8 @@ void on_status(node_self self, const status_query& query) {
   auto& st = self->state;
   auto all = std::make_shared<gathering>();
   all->status = status_json(self);
+  all->ring = st.ring;
+  all->facts = st.facts;
   all->sums["unfit"] = st.condition.fault.why.empty() ? 0 : 1;
   if (!st.condition.fault.why.empty())
     all->status["unfit"] = st.condition.fault.why;
@@ -456,19 +455,18 @@ void on_status(node_self self, const status_query& query) {
   for (const auto& child : children)
     self->request(child, node_state::status_timeout, stats_request{})
         .then(
-            [self, all, ring = st.ring](const stats& s) {
+            [self, all](const stats& s) {
               for (const auto& [name, value] : s.counters)
                 all->sums[name] += value;
-              add_waiting_requests(all->status, *ring, s);
-              add_vacating(all->status, *ring, s);
+              add_waiting_requests(all->status, *all->ring, s);
+              add_vacating(all->status, *all->ring, s);
               if (s.sizes)
-                add_cluster_sizes(all->status, *self->state.env, *ring, *s.sizes);
+                add_cluster_sizes(all->status, *self->state.env, *all->ring, *s.sizes);
               if (s.backlog) {
                 all->status["stop_check"] = stop_check_json(self->state, *s.backlog);
                 add_zones(self, all->status, s);
               }
-              if (!s.incomplete.empty())
-                discount_copies(all->status, *ring, self->state.facts, s);
+              all->incomplete.insert(s.incomplete.begin(), s.incomplete.end());
               if (!s.peers.empty())
                 add_sync(all->status, *self->state.env, *self->state.ring, s);
               all->done();

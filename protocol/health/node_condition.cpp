@@ -129,6 +129,15 @@ std::string outage_by_damage(const ring& ring, const node_facts& facts) {
   return {};
 }
 
+/// Extends a `cure` that advises starting members: one that stays out because of damage runs already.
+std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure) {
+  std::vector<std::string> names;
+  for (const auto& m : ring.members)
+    if (facts.damaged.count(m.id) > 0 && facts.up.count(m.id) == 0 && !m.is_vacated())
+      names.push_back(m.name);
+  return names.empty() || cure.empty() ? cure : cure_of_damage(names) + ", or else " + cure;
+}
+
 } // namespace
 
 std::string node_facts::fault_of(node_id node) const {
@@ -160,12 +169,8 @@ std::string cure_of_damage(const std::vector<std::string>& names) {
   return "the damaged data of " + joined(names) + " to be repaired (see incidents in `crema ctl status`)";
 }
 
-std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure) {
-  std::vector<std::string> names;
-  for (const auto& m : ring.members)
-    if (facts.damaged.count(m.id) > 0 && facts.up.count(m.id) == 0 && !m.is_vacated())
-      names.push_back(m.name);
-  return names.empty() || cure.empty() ? cure : cure_of_damage(names) + ", or else " + cure;
+std::string cure_of_minority(const ring& ring, const node_facts& facts) {
+  return with_damaged_absentees(ring, facts, cure_of_minority(ring, is_one_of(facts.up)));
 }
 
 std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts) {
@@ -179,8 +184,8 @@ std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_fa
   auto able = facts.able(ring);
   if (auto found = condition_of(ring, bucket, is_one_of(able)); found.without_quorum.empty() && found.read_only.empty())
     return cure;
-  if (auto minority = cure_of_minority(ring, is_one_of(facts.up)); !minority.empty())
-    return with_damaged_absentees(ring, facts, minority);
+  if (auto minority = cure_of_minority(ring, facts); !minority.empty())
+    return minority;
   if (lacks_named_majority(ring, facts.directories))
     return "the members with new or copied data directories to be admitted. The others are no majority, so run `crema "
            "ctl force-epoch new-disks`, which says what is lost";
@@ -189,7 +194,7 @@ std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_fa
 }
 
 std::string cause_of_outage(const ring& ring, const node_facts& facts) {
-  auto cure = cure_of_minority(ring, is_one_of(facts.up));
+  auto cure = cure_of_minority(ring, facts);
   if (cure.empty() || !facts.avoided_by.empty())
     return {};
   size_t voters = 0, reached = 0;
@@ -200,7 +205,7 @@ std::string cause_of_outage(const ring& ring, const node_facts& facts) {
     }
   return "no majority: this node reaches only " + std::to_string(reached) + " of " + std::to_string(voters) +
          " members, itself included. " + (ring.roles.empty() ? "Changes" : "Strong buckets and changes") +
-         " wait for " + with_damaged_absentees(ring, facts, cure);
+         " wait for " + cure;
 }
 
 copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts,

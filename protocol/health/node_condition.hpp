@@ -73,8 +73,8 @@ constexpr const char* cure_of_slow_node = "this node to be quick again; the othe
 
 /// The remedy for these damaged members, worded to follow "waits for".
 std::string cure_of_damage(const std::vector<std::string>& names);
-/// Puts that before a `cure` that advises starting members: one that stays out because of damage runs already.
-std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure);
+/// The remedy if this node reaches no majority, in the same form. Empty: it reaches one.
+std::string cure_of_minority(const ring& ring, const node_facts& facts);
 
 /// Returns the remedy for a degraded strong bucket, worded to follow "waits for". Empty: the bucket needs none.
 std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts);
