@@ -29,6 +29,10 @@ protocol::vacating_outlook outlook_of(ring_manager_state& st) {
   auto own = protocol::fitness_of(!shared->condition.fault().why.empty(), shared->leases.leaves(st.env->self));
   protocol::vacating_facts facts{protocol::vacate_after(st.ring(), st.env->config.vacate_after),
                                  st.vacating.watch->update(st.ring(), own, st.now())};
+  if (st.ring().epoch == 1 && facts.after.count() > 0)
+    for (const auto& [node, first] : st.directories.first_met)
+      if (auto known = st.state.directories.find(node); known != st.state.directories.end() && known->second != first)
+        facts.with_new_disks.insert(node);
   if (protocol::may_plan_vacating(st.ring(), facts)) { // The sizes take a pass over the ring.
     add_disks(st, facts);
     facts.lacks_votes = st.orders.lacked_majority();

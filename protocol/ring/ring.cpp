@@ -120,7 +120,13 @@ const replica_group* ring::group_of(node_id node) const {
   return i != groups.end() ? &*i : nullptr;
 }
 
+bool ring::joint(partition_id partition, copies n) const {
+  return joint() && !(n.of && unsettled.count({*n.of, partition}) > 0);
+}
+
 std::vector<node_id> ring::also_written(partition_id partition, copies n) const {
+  if (joint() && !joint(partition, n))
+    return unsettled.at({*n.of, partition});
   auto others = owners_beside(partition, n);
   auto present = owner_places(*this, partition, n);
   auto same = !n.change && std::is_permutation(others.begin(), others.end(), present.begin, present.end);
@@ -170,7 +176,8 @@ void note_named(const ring& before, ring& next) {
 bool ring::has_placement_of(const ring& other) const {
   auto fields = [](const ring& x) {
     return std::tie(x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners, x.next,
-                    x.former, x.since, x.job, x.last_vacating, x.hidden, x.sharding, x.kept, x.kept_beside);
+                    x.former, x.since, x.job, x.last_vacating, x.hidden, x.sharding, x.kept, x.kept_beside,
+                    x.unsettled);
   };
   return fields(*this) == fields(other);
 }
@@ -202,7 +209,8 @@ bool ring::uses_partial_vacating() const {
   auto has_returned = [](const std::vector<member>& all) {
     return std::any_of(all.begin(), all.end(), [](const member& m) { return m.state == member_state::returned; });
   };
-  return !kept.empty() || !kept_beside.empty() || has_returned(members) || (job && has_returned(job->members_before));
+  return !kept.empty() || !kept_beside.empty() || !unsettled.empty() || has_returned(members) ||
+         (job && has_returned(job->members_before));
 }
 
 bool ring::uses_sharding_jobs() const {

@@ -178,6 +178,9 @@ struct ring {
   std::vector<uint64_t> since; ///< By partition: the epoch in which its owners, next or former were last changed.
   kept_rows kept;              ///< Exceptions to `owners`.
   kept_rows kept_beside;       ///< Exceptions to `next` or `former`. Empty if there is neither.
+  /// The former owners of vnodes whose last move had not settled when the joint change began (rule R5). These vnodes
+  /// stay in the settling phase. Empty unless joint.
+  kept_rows unsettled;
   std::optional<topology_job> job;
   std::optional<sharding_job> sharding;
   /// Of strong buckets: who serves a partition, and who may take over (protocol/topology/topology_roles.hpp).
@@ -218,6 +221,8 @@ struct ring {
   const bucket* successor_of(bucket_id id) const { return successor_among(buckets, id); }
   const replica_group* group_of(node_id node) const;
   bool joint() const { return !next.empty(); }
+  /// True if the vnode takes part in the joint change, so that also_written() names next owners and not former ones.
+  bool joint(partition_id partition, copies n) const;
   /// True if the rings differ at most in their epochs, strong roles, users and settings.
   bool has_placement_of(const ring& other) const;
   /// The epoch from which on requests for this partition are understood.

@@ -403,7 +403,8 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
     x.settings = ring_settings::read(in);
   if (its_format >= format_sites)
     x.last_vacating = in.varint();
-  if (its_format >= format_kept && !(read_kept(in, x, x.kept) && read_kept(in, x, x.kept_beside)))
+  if (its_format >= format_kept &&
+      !(read_kept(in, x, x.kept) && read_kept(in, x, x.kept_beside) && read_kept(in, x, x.unsettled)))
     return false;
   if (in.u8() == 0)
     return in.ok();
@@ -459,6 +460,7 @@ std::string encode_ring(const ring& x) {
   if (its_format >= format_kept) {
     write_kept(out, x.kept);
     write_kept(out, x.kept_beside);
+    write_kept(out, x.unsettled);
   }
   out.u8(x.job ? 1 : 0);
   if (!x.job)

@@ -68,7 +68,8 @@ bool sync_planner::enough_in_reach(vnode_id vnode, bool majority) const {
     auto reached = std::count_if(nodes.begin(), nodes.end(), [this](auto n) { return n == self_ || takes_data(n); });
     return static_cast<size_t>(reached) >= needed;
   };
-  auto to_be = ring_->joint() ? ring_->also_written(vnode.partition, bucket) : std::vector<node_id>{};
+  auto to_be =
+      ring_->joint(vnode.partition, bucket) ? ring_->also_written(vnode.partition, bucket) : std::vector<node_id>{};
   return enough(owners_of(vnode), bucket.w) && (to_be.empty() || enough(to_be, bucket.beside().w));
 }
 

@@ -46,11 +46,13 @@ private:
   std::string names_of(const std::set<node_id>& nodes) const {
     return joined(nodes, ", ", [this](node_id x) { return now_.find(x) != nullptr ? now_.find(x)->name : "?"; });
   }
+  /// Leaves out the vnodes that take no part in a joint change.
   template <class Visit>
   void for_each_leaderless(Visit visit) const {
     for (const auto& b : now_.buckets)
       for (uint32_t p = 0; p < now_.partitions() && !b.has_primaries(); ++p)
-        visit(b, static_cast<partition_id>(p));
+        if (now_.joint(static_cast<partition_id>(p), b) == now_.joint())
+          visit(b, static_cast<partition_id>(p));
   }
 
   void wait(std::string what) {
@@ -150,8 +152,8 @@ private:
     wait(usually + (waiting.empty() ? "their new owners" : names_of(waiting)));
   }
 
-  /// No vacating can begin while rule R5 holds up the last change. So a change that nobody has ordered stays joint if
-  /// absent owners would hold it up: a vacating can still join it then, and give up the moves that need them.
+  /// No plan or admission can begin while rule R5 holds up the last change. So a change that nobody has ordered stays
+  /// joint if absent owners would hold it up: a vacating then gives up the moves that need them.
   void await_witnesses() {
     if (has_change_of_operator(now_))
       return;

@@ -27,6 +27,16 @@ void drop_strangers(const ring& x, kept_rows& rows) {
   }
 }
 
+/// When a joint change is completed or given up, the vnodes that took no part in it go on settling.
+void resume_settling(ring& x) {
+  if (x.former.empty()) {
+    x.former = x.owners;
+    x.kept_beside = x.kept;
+  }
+  for (auto& [vnode, row] : std::exchange(x.unsettled, {}))
+    x.kept_beside[vnode] = std::move(row);
+}
+
 /// Rule R1 for the vnodes that have a kept row in either ring.
 void note_kept_changes(const ring& now, ring& after) {
   for (const auto* rows : {&now.kept, &now.kept_beside, &std::as_const(after).kept, &std::as_const(after).kept_beside})
@@ -46,10 +56,12 @@ void review_buckets(const ring& now, ring& after) {
   review_sharding(now, after);
   for (auto x = after.roles.begin(); x != after.roles.end();)
     x = after.find_bucket(x->first.bucket) != nullptr ? std::next(x) : after.roles.erase(x);
+  if (!after.joint() && !after.unsettled.empty())
+    resume_settling(after);
   if (!after.joint() && after.former.empty())
     after.kept_beside.clear();
-  drop_strangers(after, after.kept);
-  drop_strangers(after, after.kept_beside);
+  for (auto* rows : {&after.kept, &after.kept_beside, &after.unsettled})
+    drop_strangers(after, *rows);
 }
 
 ring as_next_epoch(const ring& now, ring after) {

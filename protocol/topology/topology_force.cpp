@@ -34,7 +34,7 @@ public:
       return refused{why};
     if (names.empty())
       return with_new_directories_only();
-    auto settles = !now_.former.empty();
+    auto settles = !now_.former.empty() || !now_.unsettled.empty();
     auto base = without_lost();
     if (!settles)
       derive_next_numbers(base);
@@ -322,9 +322,9 @@ private:
       const auto* before = now_.find(m.id);
       m.named = before != nullptr && before->directory == m.directory ? before->named : epoch;
     }
+    review_buckets(now_, x);
     if (!x.joint() && x.former.empty())
       x.job.reset(); // Nothing is copied.
-    review_buckets(now_, x);
   }
 
   const ring& now_;

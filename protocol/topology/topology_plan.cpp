@@ -294,7 +294,7 @@ std::vector<topology_change> with_needed_returns(const ring& now, std::vector<to
 std::string why_not_to_follow(const ring& now, const topology_draft& draft, const topology_state& state) {
   auto with_gone = now;
   with_gone.members = draft.members;
-  if (now.former.empty() || !may_be_read_from_former(with_gone, state))
+  if (unsettled_rows(with_gone, state).empty())
     return {};
   return "the change of epoch " + std::to_string(now.job ? now.job->id : now.epoch) + " is not settled yet: it waits " +
          waits_for(with_gone, state) +
@@ -358,6 +358,7 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
 
   auto after = now;
   after.former.clear();
+  after.unsettled.clear();
   after.members = draft.members;
   learn_directories(after.members, given.directories);
   after.groups = draft.groups;

@@ -48,7 +48,7 @@ std::optional<topology_step> step_to(or_refused<ring> next, std::string why) {
 
 bool may_be_read_from_former(const ring& now, partition_id partition, const bucket& bucket,
                              const std::function<uint64_t(node_id)>& epoch_of) {
-  if (now.joint() || now.former.empty())
+  if (now.joint() ? now.joint(partition, bucket) : now.former.empty())
     return false;
   auto former = now.also_written(partition, bucket);
   return !overlaps_quorums(now, bucket, bucket.beside(), quorum_kind::read, former, [&](node_id node) {
@@ -59,13 +59,14 @@ bool may_be_read_from_former(const ring& now, partition_id partition, const buck
   });
 }
 
-bool may_be_read_from_former(const ring& now, const topology_state& state) {
+kept_rows unsettled_rows(const ring& now, const topology_state& state) {
   auto epoch_of = [&state](node_id node) { return progress_of(state, node).epoch; };
+  kept_rows rows;
   for (const auto& bucket : now.buckets)
     for (uint32_t i = 0; i < now.partitions() && !bucket.has_primaries(); ++i)
-      if (may_be_read_from_former(now, static_cast<partition_id>(i), bucket, epoch_of))
-        return true;
-  return false;
+      if (auto partition = static_cast<partition_id>(i); may_be_read_from_former(now, partition, bucket, epoch_of))
+        rows.emplace(vnode_id{bucket.id, partition}, now.also_written(partition, bucket));
+  return rows;
 }
 
 bool known_to_majority(const ring& now, const std::function<uint64_t(node_id)>& epoch_of) {

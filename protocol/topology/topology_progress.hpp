@@ -38,8 +38,9 @@ struct topology_state {
 bool may_be_read_from_former(const ring& now, partition_id partition, const bucket& bucket,
                              const std::function<uint64_t(node_id)>& epoch_of);
 
-/// Of any partition. Unless so, a new change may begin (rule R5), also before those that leave have handed over.
-bool may_be_read_from_former(const ring& now, const topology_state& state);
+/// The former owners of all vnodes for which that is true. No other vnode is kept from a new move by rule R5, even if
+/// leaving members have not handed over their data yet.
+kept_rows unsettled_rows(const ring& now, const topology_state& state);
 
 /// Do so many of those that vote on the next epoch know this one that it can be forgotten only if a majority of them
 /// lose their disks? Before that, who has a vote on this one no more may still be needed to find out what it is.

@@ -270,12 +270,15 @@ std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>
          "`, which says what is lost";
 }
 
+bool has_lost_last_copy(const ring& now, const strong::partition_roles& x) {
+  const auto* m = now.find(x.primary);
+  return x.unsure() && x.in_sync.size() == 1 && m != nullptr && m->named > x.term;
+}
+
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket) {
-  for (const auto& [vnode, x] : now.roles) {
-    const auto* m = now.find(x.primary);
-    if (vnode.bucket == bucket && x.unsure() && x.in_sync.size() == 1 && m != nullptr && m->named > x.term)
+  for (const auto& [vnode, x] : now.roles)
+    if (vnode.bucket == bucket && has_lost_last_copy(now, x))
       return x.primary;
-  }
   return std::nullopt;
 }
 

@@ -64,7 +64,9 @@ std::string cure_of(const ring& now, const bucket& bucket, const strong_conditio
 std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>& is_up);
 /// Likewise for these members, which are down.
 std::string start_or_remove(const ring& now, const std::vector<std::string>& names);
-/// Whose disk was lost when it alone was in sync with a partition of this bucket: it waits for an operator.
+/// True if the primary lost its disk when it alone was in sync. Such a partition waits for an operator.
+bool has_lost_last_copy(const ring& now, const strong::partition_roles& x);
+/// The primary of the first such partition of this bucket.
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket);
 /// What that operator may do. @param name of the node.
 std::string cure_of_lost_copy(const ring& now, const std::string& name);

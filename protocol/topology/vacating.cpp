@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -55,6 +56,7 @@ public:
     if (!facts_.seen.has_majority)
       return std::move(out_);
     review_votes();
+    admit_new_disks();
     auto due = with_most_of(overdue_, has_open_moves(now_) ? attempt({}, {}) : vacating_attempt{});
     note_outcome(due, with_most_of(awaited_, due));
     if (!out_.step)
@@ -130,6 +132,19 @@ private:
     }
   }
 
+  /// Epoch 1 names no data directories, so a member that has lost its disk has no vote until the cluster leaves it. A
+  /// later vacating may need that vote.
+  void admit_new_disks() {
+    if (facts_.with_new_disks.empty())
+      return;
+    auto after = now_;
+    learn_directories(after.members, facts_.plan.directories);
+    after.origin = after.origin != 0 ? after.origin : facts_.plan.origin;
+    if (std::all_of(after.members.begin(), after.members.end(), [](const member& m) { return m.directory != 0; }))
+      out_.step = {as_next_epoch(now_, std::move(after)),
+                   now_.find(*facts_.with_new_disks.begin())->name + " has a new data directory"};
+  }
+
   /// A member that is back does not wait out its time if the copies would otherwise leave its zone.
   std::set<node_id> stand_ins_for(const std::set<node_id>& absent) const {
     std::set<std::string> left, kept;
@@ -176,9 +191,13 @@ private:
         m.state = m.is_vacated() ? member_state::full : member_state::vacated;
       }
     learn_directories(after.members, facts_.plan.directories);
+    auto unsettled = unsettled_rows(after, facts_.plan.state);
     vacating_attempt result{absent, obstacle_in_members(after, !absent.empty())};
+    if (result.obstacle.empty() && !can_settle_later(unsettled))
+      result.obstacle = "the last change waits " + waits_for(after, facts_.plan.state);
     if (!result.obstacle.empty())
       return result;
+    after.unsettled = std::move(unsettled);
     if (!now_.joint()) {
       after.former.clear();
       for (auto& b : after.buckets)
@@ -236,12 +255,19 @@ private:
       return facts_.too_old;
     if (now_.job && (now_.job->paused || planted(bug::vacating_not_replanned)))
       return "an operator has paused the change that is under way";
-    if (may_be_read_from_former(after, facts_.plan.state))
-      return "the last change waits " + waits_for(after, facts_.plan.state);
     for (const auto& m : after.members)
       if (m.votes() && m.directory == 0)
         return m.name + " was never started";
     return {};
+  }
+
+  /// The next change keeps the former owners of these vnodes, but not the numbers or zones under which they served.
+  bool can_settle_later(const kept_rows& unsettled) const {
+    return std::all_of(unsettled.begin(), unsettled.end(), [this](const auto& x) {
+      const auto& b = *now_.find_bucket(x.first.bucket);
+      return facts_.too_old_for_parts.empty() && !b.other &&
+             !(b.counts_per_zone() && now_.job && moves_between_zones(now_.job->members_before, now_.members));
+    });
   }
 
   /// A member keeps its state and its vote if none of its copies can move.
@@ -330,7 +356,8 @@ std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configur
 }
 
 bool may_plan_vacating(const ring& now, const vacating_facts& facts) {
-  return has_open_moves(now) || std::any_of(now.members.begin(), now.members.end(), [&facts](const member& m) {
+  return has_open_moves(now) || !facts.with_new_disks.empty() ||
+         std::any_of(now.members.begin(), now.members.end(), [&facts](const member& m) {
            auto is_missed =
                facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0 && (m.stays() || m.votes());
            return is_missed || (m.is_vacated() && facts.seen.fit_for.count(m.id) > 0);

@@ -18,6 +18,8 @@ std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configur
 struct vacating_facts {
   std::chrono::seconds after{};
   attendance seen;
+  /// In epoch 1 with vacating on: the members whose data directory is not the one that this node first saw.
+  std::set<node_id> with_new_disks{};
   /// The bytes that each member can take before its disk is low. A member without an entry has no known limit.
   std::map<node_id, uint64_t> room{};
   std::string too_old{};           ///< Names the members whose release cannot read a vacated state.
@@ -35,7 +37,7 @@ struct vacating_outlook {
   bool is_blocked = false; ///< Copies of an absent member are due to move, and cannot.
 };
 
-/// False if plan_vacating() reads only `after` and `seen` of the facts.
+/// False if plan_vacating() reads only the first three of the facts.
 bool may_plan_vacating(const ring& now, const vacating_facts& facts);
 
 /// The notes come from the plans themselves: a member has a countdown only if its plan would be made now, were it due.

@@ -54,6 +54,8 @@ private:
   std::string obstacle_to(const owner_row& row) const {
     if (!must_move_ && have_same_nodes(row, owners_))
       return {};
+    if (ring_.unsettled.count({bucket_.id, partition_}) > 0)
+      return "has a partition whose former owners have not learned of its last move";
     auto is_under_way = have_same_nodes(row, running_);
     if (must_move_ && is_under_way)
       return {};
@@ -95,8 +97,12 @@ private:
   template <class Live>
   std::string obstacle_in_roles(const owner_row& row, Live is_live, bool is_under_way) const {
     auto roles = ring_.roles.find({bucket_.id, partition_});
-    auto will_be_sure = is_under_way && std::all_of(owners_.begin(), owners_.end(), is_live);
-    if (roles != ring_.roles.end() && (!is_live(roles->second.primary) || (roles->second.unsure() && !will_be_sure)))
+    auto has_primary = [&](const strong::partition_roles& x) {
+      auto will_be_sure =
+          is_under_way && std::all_of(owners_.begin(), owners_.end(), is_live) && !has_lost_last_copy(ring_, x);
+      return is_live(x.primary) && (!x.unsure() || will_be_sure);
+    };
+    if (roles != ring_.roles.end() && !has_primary(roles->second))
       return "has a partition without a primary";
     // A primary drops a replica that is in sync only when all next owners are.
     auto can_sync = [&](node_id x) { return is_live(x) && !is_shut_out(x); };

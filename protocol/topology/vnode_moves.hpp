@@ -29,7 +29,7 @@ struct vnode_moves {
 };
 
 /// Each vnode follows `table` if it can. Otherwise other members replace its vacated owners, or it stays as it is.
-/// @param x the present tables, with the members as they are to be. @pre it has no former owners.
+/// @param x the present tables, with the members as they are to be. @pre it has no table of former owners.
 vnode_moves choose_moves(const ring& x, const ring_table& table, move_facts facts, const bytes_by_vnode& bytes);
 
 } // namespace crema::protocol

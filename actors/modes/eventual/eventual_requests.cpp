@@ -40,13 +40,14 @@ std::vector<explanation::fields> eventual_requests::explain_nodes(const protocol
   auto is_in = [](const std::vector<node_id>& nodes, node_id node) {
     return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
   };
+  auto is_joint = ring.joint(partition, bucket);
   for (auto node : owners)
     add(node, role_owner,
-        others.empty()                         ? nullptr
-        : ring.joint() && !is_in(others, node) ? "read and written, until those to be are complete"
-                                               : "read and written");
+        others.empty()                     ? nullptr
+        : is_joint && !is_in(others, node) ? "read and written, until those to be are complete"
+                                           : "read and written");
   for (auto node : others)
-    if (!is_in(owners, node) && ring.joint())
+    if (!is_in(owners, node) && is_joint)
       add(node, "owner to be", "written, not read yet");
     else if (!is_in(owners, node))
       add(node, "former owner",

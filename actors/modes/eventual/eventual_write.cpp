@@ -57,9 +57,10 @@ protocol::write_set eventual_operation::present_owners() {
 protocol::write_set eventual_operation::other_holders() {
   const auto& ring = context_.peers.ring();
   auto nodes = ring.also_written(partition, *bucket);
-  if (nodes.empty() || (!ring.joint() && !context_.peers.may_be_read_from_former(partition, *bucket)))
+  auto is_joint = ring.joint(partition, *bucket);
+  if (nodes.empty() || (!is_joint && !context_.peers.may_be_read_from_former(partition, *bucket)))
     return {};
-  if (planted(ring.joint() ? bug::joint_old_only : bug::former_forgotten))
+  if (planted(is_joint ? bug::joint_old_only : bug::former_forgotten))
     return {};
   for (auto node : nodes)
     if (!may_ask(node))

@@ -102,7 +102,7 @@ absence_note absence_survey::survey(const ring& now, const sync_planner& planner
       clock.meet(theirs->clock);
       return true;
     };
-    auto has_former_owners = !now.joint() && !now.also_written(vnode.partition, *b).empty();
+    auto has_former_owners = !now.joint(vnode.partition, *b) && !now.also_written(vnode.partition, *b).empty();
     if (has_former_owners || !std::all_of(holders.begin(), holders.end(), meets) || clock.empty())
       continue;
     auto list = here.count_in(holders) == holders.size() ? &absence_note::everywhere : &absence_note::present;

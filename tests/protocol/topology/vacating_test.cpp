@@ -1,5 +1,6 @@
 #include "protocol/link/relay_routes.hpp"
 #include "protocol/message_version.hpp"
+#include "protocol/topology/topology_force.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "protocol/topology/vacating.hpp"
@@ -491,6 +492,105 @@ TEST(Vacating, GivesUpOnlyTheMovesThatASecondDeathStalls) {
   EXPECT_EQ(c.owned(0, 4), both);
   c.pass(1);
   EXPECT_NE(c.note(4).find("bucket default has too few owners up"), std::string::npos) << c.note(4);
+}
+
+/// The owner n3 dies before it learns that the vacating of n4 is complete, so both may still serve their partitions.
+struct unsettled_cluster : cluster {
+  unsettled_cluster() : cluster{6}, first(now) {
+    down = {4};
+    EXPECT_TRUE(pass(7));
+    pass(1);
+    adopt(next_step(now, facts.plan.state).value().next);
+    down.insert(3);
+    EXPECT_TRUE(pass(7)) << note(3);
+  }
+  /// Rule R4 must hold for exactly the partitions that both have owned.
+  void expect_writes_to_former_owners() {
+    auto epoch_of = [this](node_id x) { return facts.plan.state.progress[x].epoch; };
+    size_t shared = 0;
+    for (partition_id p = 0; p < now.partitions(); ++p) {
+      const auto& b = now.buckets[0];
+      auto is_shared = first.owns(node_id{3}, p, b) && first.owns(node_id{4}, p, b);
+      shared += is_shared ? 1 : 0;
+      if (is_shared) {
+        EXPECT_TRUE(may_be_read_from_former(now, p, b, epoch_of)) << p;
+        EXPECT_EQ(now.also_written(p, b), first.owners_of(p, b)) << p;
+        EXPECT_TRUE(now.owns(node_id{3}, p, b)) << p;
+      }
+    }
+    EXPECT_GT(shared, 0U);
+  }
+
+  ring first;
+};
+
+TEST(Vacating, MovesTheOtherPartitionsWhileSomeCannotSettle) {
+  unsettled_cluster c;
+  c.expect_writes_to_former_owners();
+  c.pass(1);
+  c.adopt(next_step(c.now, c.facts.plan.state).value().next);
+  c.pass(2);
+  c.expect_writes_to_former_owners();
+  EXPECT_EQ(waits_for(c.now, c.facts.plan.state), "to be heard by n3, n4");
+  EXPECT_NE(c.note(3).find("have not learned of its last move"), std::string::npos) << c.note(3);
+  for (auto p : c.owned(0, 3))
+    EXPECT_TRUE(c.first.owns(node_id{4}, static_cast<partition_id>(p), c.now.buckets[0])) << p;
+
+  c.down = {3};
+  c.finish();
+  ASSERT_TRUE(c.pass(2));
+  c.finish();
+  EXPECT_EQ(c.owned(0, 3), std::set<uint32_t>{});
+}
+
+TEST(Vacating, KeepsFormerOwnersThroughACancelAPlanAndAForcedEpoch) {
+  unsettled_cluster c;
+  auto joint = c.now;
+  auto planned = plan_topology(joint, {rebalance{}}, c.facts.plan);
+  EXPECT_NE(std::get<refused>(planned).why.find("is not settled yet"), std::string::npos);
+  c.now = std::get<ring>(cancel_change(joint));
+  c.expect_writes_to_former_owners();
+
+  force_given given{c.facts.plan, {node_id{0}, node_id{1}}, {}, [](const ring& x) { return x.epoch + 100; }};
+  auto forced = std::get<topology_plan>(plan_force(joint, {"n2", "n5"}, given)).after;
+  EXPECT_TRUE(is_settling(forced));
+  EXPECT_EQ(decode_ring(encode_ring(forced)), forced);
+  for (const auto& [vnode, row] : joint.unsettled) {
+    auto written = forced.also_written(vnode.partition, forced.buckets[0]);
+    EXPECT_EQ(std::count(written.begin(), written.end(), node_id{4}), 1);
+  }
+}
+
+TEST(Vacating, GivesUpTheMoveOfAStrongPartitionThatHasLostItsLastCopy) {
+  cluster c{5, 1, {1, 1, 1}};
+  c.now.buckets[0].mode = bucket_mode::strong;
+  c.adopt(deal_roles(c.now).value());
+  auto lost = std::find_if(c.now.roles.begin(), c.now.roles.end(), [](const auto& x) {
+                return x.second.primary == node_id{1};
+              })->first;
+  c.now.next = c.now.owners;
+  c.now.next[lost.partition] = {node_id{2}};
+  c.now.job = topology_job{c.now.epoch, {"return n2"}, false, c.now.members, {}};
+  c.facts.plan.state.directories[node_id{1}] = 77;
+  auto admitted = next_step(c.now, c.facts.plan.state).value().next;
+  note_named(c.now, admitted);
+  c.adopt(admitted);
+  c.finish();
+  EXPECT_EQ(c.now.owners_of(lost.partition, c.now.buckets[0]), std::vector{node_id{1}});
+}
+
+TEST(Vacating, LeavesTheFirstEpochToAdmitANewDisk) {
+  cluster c{4};
+  for (auto& m : c.now.members)
+    c.facts.plan.directories[m.id] = std::exchange(m.directory, 0);
+  c.now.epoch = 1;
+  c.pass(2);
+  EXPECT_EQ(c.now.epoch, 1U) << "the configuration file still decides";
+  c.facts.with_new_disks = {node_id{1}};
+  c.facts.plan.directories[node_id{1}] = 77;
+  c.pass(1);
+  EXPECT_EQ(c.now.epoch, 2U);
+  EXPECT_EQ(c.now.members[1].directory, 77U);
 }
 
 TEST(Vacating, WaitsOnlyForTheNewOwnersOfAStrongPartition) {
