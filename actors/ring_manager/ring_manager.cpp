@@ -136,7 +136,7 @@ void note_hindered_members(ring_manager_state& st) {
     return;
   auto vacates = protocol::vacate_after(st.ring(), st.env->config.vacate_after).count() > 0;
   for (const auto& m : st.ring().members) {
-    if (vacates && m.id != st.env->self && st.peers.count(m.id) == 0)
+    if (vacates && m.id != st.env->self && (st.peers.count(m.id) == 0 || st.vacating.watch->is_absent(m.id)))
       st.state.may_be_vacated.insert(m.id);
     if (st.env->shared->disks.is_full(m.id))
       st.state.full.insert(m.id);

@@ -71,6 +71,10 @@ public:
     std::lock_guard lock{mutex_};
     return leases_ ? leases_->pace_of(node) : protocol::strong::link_pace{};
   }
+  bool is_heard(node_id node, lease_instant now) const override {
+    std::lock_guard lock{mutex_};
+    return leases_ && leases_->is_heard(node, now);
+  }
   void set_leaving(node_id node, bool leaving) {
     std::lock_guard lock{mutex_};
     if (leaving)

@@ -29,7 +29,15 @@ bool sync_planner::plan_owner(own_vnode& v, const hold_back* hold, sync_plan& ou
     if (note->complete() || may_be_last_copy || (note->whole() && all_closed(v)))
       sources.push_back(node);
   }
-  auto needs_copy = logs.empty() && !sources.empty(); // A copy only when nobody's log is left to learn from.
+  // Logs come before a copy. But a copy gets a turn when each log has failed twice, as on a peer whose disk hangs.
+  auto has_log = [&v](node_id x) { return v.behind.count(x) == 0; };
+  if (auto tries = 2 * logs.size(); v.failures > v.failures_past &&
+                                    (v.failures - v.failures_past) % (tries + 1) == tries &&
+                                    !std::all_of(sources.begin(), sources.end(), has_log)) {
+    logs.clear();
+    sources.erase(std::remove_if(sources.begin(), sources.end(), has_log), sources.end());
+  }
+  auto needs_copy = logs.empty() && !sources.empty();
   for (auto node : nearest_first(v, std::move(logs), v.synced_rank)) // One at a time is begun.
     out.catch_ups.push_back({v.note.id, node});
   if (needs_copy)

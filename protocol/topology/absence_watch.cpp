@@ -51,14 +51,18 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
   auto before = std::exchange(seen_, {});
   std::map<node_id, fitness> heard{{self_, own}};
   std::set<node_id> present{self_};
+  std::map<node_id, std::set<node_id>> hearers; // The peers that hear each vacated member.
   for (const auto& [node, x] : heartbeats_) {
     if (now - x.at > silence_max_ || (x.state == fitness::slow && !planted(bug::slow_counts_as_present)))
       continue;
     heard[node] = x.state;
     present.insert(node);
-    if (!planted(bug::one_view_vacates))
-      for (auto reached : from_id_ranges(x.reaches))
+    for (auto reached : from_id_ranges(x.reaches)) {
+      if (known.is_vacated(reached))
+        hearers[reached].insert(node);
+      if (!planted(bug::one_view_vacates))
         present.insert(reached);
+    }
   }
   for (auto [node, state] : heard)
     if (state == fitness::unfit)
@@ -70,6 +74,11 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
     auto found = times.find(node);
     return found != times.end() && passed <= pause_max ? found->second + passed : time{};
   };
+  // A node that is slow itself finds no peer slow, so its own view must not bring a vacated member back.
+  auto is_heard_by_majority = [&](node_id node) {
+    auto hears_it = [&](node_id x) { return x == self_ || x == node || hearers[node].count(x) > 0; };
+    return cure_of_minority(known, hears_it).empty();
+  };
   for (const auto& m : known.members) {
     if (present.count(m.id) == 0) {
       if (outages.count(m.zone) > 0)
@@ -77,7 +86,8 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
       auto outage_ends = before.in_outage.count(m.id) > seen_.in_outage.count(m.id);
       auto accrues = seen_.has_majority && before.has_majority && !outage_ends;
       seen_.absent_for[m.id] = accrues ? extended(before.absent_for, m.id) : time{};
-    } else if (heard.count(m.id) > 0 && heard[m.id] == fitness::fit) {
+    } else if (heard.count(m.id) > 0 && heard[m.id] == fitness::fit &&
+               (!m.is_vacated() || is_heard_by_majority(m.id))) {
       seen_.fit_for[m.id] = extended(before.fit_for, m.id);
     }
   }

@@ -46,6 +46,8 @@ public:
     heartbeats_[from] = {std::move(reaches), state, now};
   }
   void on_unlinked(node_id peer) { heartbeats_.erase(peer); }
+  /// As of the last update.
+  bool is_absent(node_id node) const { return seen_.absent_for.count(node) > 0; }
   /// Restarts the times of the members whose state or data directory has changed, as after a `cancel`.
   void on_epoch(const ring& before, const ring& after);
   /// To be called about once a second.

@@ -24,7 +24,7 @@ public:
     if (now_.joint()) {
       await_copies();
       await_roles(without_full_owners(next_owners_out_of_sync(now_)), "partitions of strong buckets to be copied to ");
-      await_witnesses();
+      await_absent_owners();
     } else if (is_settling(now_)) {
       await_former_owners();
       await_leaving_members();
@@ -152,18 +152,20 @@ private:
     wait(usually + (waiting.empty() ? "their new owners" : names_of(waiting)));
   }
 
-  /// No plan or admission can begin while rule R5 holds up the last change. So a change that nobody has ordered stays
-  /// joint if absent owners would hold it up: a vacating then gives up the moves that need them.
-  void await_witnesses() {
+  /// A change that nobody has ordered stays joint while it would give a partition to an absent member, or could not
+  /// settle (R5). If those members stay away, a vacating gives up the moves that need them.
+  void await_absent_owners() {
     if (has_change_of_operator(now_))
       return;
     auto is_away = [this](node_id x) { return !is_gone(x) && (is_absent(x) || state_.may_be_vacated.count(x) > 0); };
     std::set<node_id> missed;
     for_each_leaderless([&](const bucket& b, partition_id partition) {
-      auto owners = now_.owners_of(partition, b);
-      if (!now_.also_written(partition, b).empty() &&
-          !overlaps_quorums(now_, b, b.present(), quorum_kind::read, owners,
-                            [&](node_id x) { return is_away(x) ? witness::absent : witness::full; }))
+      auto owners = now_.owners_of(partition, b), next = now_.also_written(partition, b);
+      for (auto node : next)
+        if (is_away(node) && !now_.owns(node, partition, b))
+          missed.insert(node);
+      if (!next.empty() && !overlaps_quorums(now_, b, b.present(), quorum_kind::read, owners,
+                                             [&](node_id x) { return is_away(x) ? witness::absent : witness::full; }))
         std::copy_if(owners.begin(), owners.end(), std::inserter(missed, missed.end()), is_away);
     });
     need_all(missed);

@@ -28,7 +28,8 @@ struct topology_state {
   std::map<node_id, node_progress> progress;
   /// The data directories of nodes that run, as far as known.
   std::map<node_id, uint64_t> directories;
-  /// The members without a link to this node, if they would be vacated in the end. Empty while vacating is off.
+  /// The members that are absent or have no link to this node, if they would be vacated in the end. Empty while
+  /// vacating is off.
   std::set<node_id> may_be_vacated{};
   std::set<node_id> full{}; ///< The members whose disks are full or exhausted.
 };

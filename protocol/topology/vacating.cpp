@@ -230,9 +230,10 @@ private:
     move_facts given;
     given.has_ordered_moves = now_.joint() && has_change_of_operator(now_);
     for (const auto& m : after.members) {
-      if (m.is_vacated() ? facts_.seen.fit_for.count(m.id) == 0 : is_absent(m.id))
+      auto is_away = m.is_vacated() ? facts_.seen.fit_for.count(m.id) == 0 : is_absent(m.id);
+      if (is_away)
         given.absent.insert(m.id);
-      if (absent.count(m.id) > 0 || is_overdue(m.id) || (is_absent(m.id) && m.state == member_state::vacated))
+      if (absent.count(m.id) > 0 || is_overdue(m.id) || (is_away && m.state == member_state::vacated))
         given.long_absent.insert(m.id);
       if (m.stays() && facts_.seen.fit_for.count(m.id) > 0)
         given.room[m.id] = room_of(m.id);

@@ -40,6 +40,8 @@ public:
 
   /// @returns the next owners, and the obstacle unless they are the `wanted` ones.
   std::pair<owner_row, std::string> choose(const owner_row& wanted) const {
+    if (is_only_on_absent_next_owners())
+      return {running_, lack_of_copies};
     auto why = obstacle_to(wanted);
     if (why.empty())
       return {wanted, why};
@@ -51,6 +53,16 @@ public:
   }
 
 private:
+  static constexpr const char* lack_of_copies = "has no other copy of a partition";
+
+  /// A strong partition drops its old owners before the change is complete. Its move cannot be given up after that.
+  bool is_only_on_absent_next_owners() const {
+    auto roles = ring_.roles.find({bucket_.id, partition_});
+    std::set<node_id> next{running_.begin(), running_.end()};
+    return roles != ring_.roles.end() && roles->second.in_sync == next && !have_same_nodes(running_, owners_) &&
+           std::includes(facts_.absent.begin(), facts_.absent.end(), next.begin(), next.end());
+  }
+
   std::string obstacle_to(const owner_row& row) const {
     if (!must_move_ && have_same_nodes(row, owners_))
       return {};
@@ -74,7 +86,7 @@ private:
     auto roles = ring_.roles.find({bucket_.id, partition_}); // A next owner may already be the primary.
     if (std::none_of(owners_.begin(), owners_.end(), is_live) &&
         (roles == ring_.roles.end() || !is_live(roles->second.primary)))
-      return "has no other copy of a partition";
+      return lack_of_copies;
     return bucket_.has_primaries() ? obstacle_in_roles(row, is_live, is_under_way) : obstacle_in_quorums(is_live);
   }
 

@@ -79,7 +79,7 @@ private:
     auto area_of = [this](size_t n) { return partition_.is_per_zone ? s_.nodes[n].zone : ""; };
     std::map<std::string, size_t> free;
     for (size_t n = 0; n < s_.nodes.size(); ++n)
-      if (is_counted(s_.nodes[n]) && is_able(n) && has_room(n) &&
+      if (is_counted(s_.nodes[n]) && s_.nodes[n].is != standing::leaving && is_able(n) && has_room(n) &&
           std::count(set_.nodes.begin(), set_.nodes.end(), n) == 0)
         ++free[area_of(n)];
     size_t places = 0;

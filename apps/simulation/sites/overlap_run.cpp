@@ -110,6 +110,9 @@ private:
     auto words = scene_.strike();
     if (words.empty())
       return;
+    for (auto n : w_.nodes_where([this](size_t n) { return !w_.running(n) || !scene_.facts()[n].is_able; }))
+      if (n >= now_.nodes.size() || now_.nodes[n].is_able)
+        just_away_.insert(n);
     ++events_;
     tell(words);
     look();
@@ -168,6 +171,11 @@ private:
       for (size_t n = 0; n < w_.nodes(); ++n)
         if (w_.member(n) && (!now_.nodes[n].is_able || !now_.nodes[n].has_room))
           x.behind.insert(n);
+      // A primary can go on alone while a backup restarts, and fail before that backup has caught up.
+      const auto& owners = x.sets.front().nodes;
+      if (std::any_of(owners.begin(), owners.end(),
+                      [this](size_t n) { return just_away_.count(n) > 0 && !now_.nodes[n].is_able; }))
+        x.behind.insert(just_away_.begin(), just_away_.end());
     }
   }
 
@@ -253,6 +261,7 @@ private:
   }
 
   void note_repairs(const promises& kept) {
+    just_away_.clear();
     for (size_t n = 0; n < w_.nodes(); ++n) {
       if (!now_.nodes[n].is_able || !has_majority(now_.nodes))
         continue;
@@ -291,6 +300,7 @@ private:
   std::string story_; // The cluster and its events, for the report of a failure.
   bool is_idle_;
   situation now_;
+  std::set<size_t> just_away_; // The nodes that have failed or restarted since the promises were last kept.
   uint64_t events_ = 0, requests_ = 0;
 };
 

@@ -38,7 +38,11 @@ zone_counts count_by_zone(const protocol::ring& ring, const std::vector<node_id>
 
 std::string fault_of_row(const protocol::ring& ring, const std::vector<node_id>& row, const protocol::quorums& x,
                          bool is_kept) {
-  if (row.size() != x.n)
+  // After the removal of a member, only absent ones may be left for a place.
+  auto has_lost_member = !ring.removed.empty() ||
+                         std::any_of(ring.members.begin(), ring.members.end(), std::mem_fn(&protocol::member::departs));
+  auto takers = std::count_if(ring.members.begin(), ring.members.end(), std::mem_fn(&protocol::member::stays));
+  if (row.size() != x.n && !(has_lost_member && row.size() >= static_cast<size_t>(takers)))
     return fmt::format("has {} owners and not {}", row.size(), x.n);
   zone_counts members;
   for (const auto& m : ring.members) {

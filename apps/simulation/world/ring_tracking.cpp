@@ -3,8 +3,10 @@
 
 #include "actors/node/node_setup.hpp"
 #include "apps/simulation/sites/ring_audit.hpp"
+#include "base/text.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/ring/slot.hpp"
+#include "protocol/topology/topology_copies.hpp"
 
 #include <fmt/format.h>
 
@@ -45,16 +47,24 @@ void world::impl::note_ring(protocol::ring ring) {
     report({"every zone has its copies", fault, now()});
 }
 
-/// Traces the roles that this epoch has changed.
+/// Traces the owners and roles that this epoch has changed.
 void world::impl::note_roles(const protocol::ring& ring) {
+  if (!traced.to_file())
+    return;
+  auto names = [this](const auto& ids) { return joined(ids, " ", [this](node_id x) { return name(indexes.at(x)); }); };
+  for (const auto& b : ring.buckets)
+    for (auto p : protocol::partitions_in_use(ring, b)) {
+      auto rows_in = [&](const protocol::ring& x) { return std::pair{x.owners_of(p, b), x.also_written(p, b)}; };
+      if (auto rows = rows_in(ring); !rings.empty() && rows != rows_in(*rings.back().ring))
+        note(fmt::format("epoch {}: {}/{}: owners are {}; also written: {}", ring.epoch, b.name, p, names(rows.first),
+                         names(rows.second)));
+    }
   for (const auto& [vnode, roles] : ring.roles) {
-    if (roles.since != ring.epoch || !traced.to_file())
+    if (roles.since != ring.epoch)
       continue;
-    auto text = fmt::format("epoch {}: {}/{}: {} is the primary since {}, in sync are", ring.epoch,
-                            bucket_name(vnode.bucket), vnode.partition, name(indexes.at(roles.primary)), roles.term);
-    for (auto id : roles.in_sync)
-      text += " " + name(indexes.at(id));
-    note(text);
+    note(fmt::format("epoch {}: {}/{}: {} is the primary since {}, in sync are {}", ring.epoch,
+                     bucket_name(vnode.bucket), vnode.partition, name(indexes.at(roles.primary)), roles.term,
+                     names(roles.in_sync)));
   }
 }
 

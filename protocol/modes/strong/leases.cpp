@@ -58,6 +58,11 @@ link_pace node_leases::pace_of(node_id node) const {
   return found != peers_.end() ? found->second.pace : link_pace{};
 }
 
+bool node_leases::is_heard(node_id node, lease_instant now) const {
+  auto found = peers_.find(node);
+  return found != peers_.end() && speaks(found->second, now);
+}
+
 bool node_leases::is_unheard(lease_instant now) const {
   return std::none_of(peers_.begin(), peers_.end(), [&](const auto& x) { return may_count_on(x.first, now); }) &&
          std::count_if(peers_.begin(), peers_.end(), [&](const auto& x) { return speaks(x.second, now); }) > 1;

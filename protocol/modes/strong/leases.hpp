@@ -80,6 +80,8 @@ public:
   /// The last reported sync times of the node's disk.
   virtual sync_times sync_times_of(node_id /*node*/) const { return {}; }
   virtual link_pace pace_of(node_id /*node*/) const { return {}; }
+  /// False if the node has sent nothing lately, as when its process stands still.
+  virtual bool is_heard(node_id /*node*/, lease_instant /*now*/) const { return true; }
 };
 
 class node_leases final : public lease_view {
@@ -97,6 +99,7 @@ public:
   std::chrono::milliseconds lease() const override { return times_.lease; }
   void set_pace(node_id node, const link_pace& pace) { of(node).pace = pace; }
   link_pace pace_of(node_id node) const override;
+  bool is_heard(node_id node, lease_instant now) const override;
 
   // Leases that this node holds.
   /// True once per lease_times::lease_request(). The caller then sends the time and its epoch to its partners.

@@ -101,6 +101,19 @@ TEST_F(SyncSources, ATrimmedLogDoesNotCountAgainstTheNeighbour) {
   EXPECT_EQ(refill_source(), neighbour);
 }
 
+TEST_F(SyncSources, ALogThatCannotBeFetchedTakesTurnsWithARefill) {
+  own(vnode_state::complete);
+  report({far_one, neighbour});
+  planner.found_behind(where, far_one);
+  std::vector<node_id> tried;
+  for (int i = 0; i < 4; ++i) {
+    planner.failed(where);
+    auto plan = planner.plan(start);
+    tried.push_back(plan.refills.empty() ? plan.catch_ups.at(0).from : plan.refills.at(0).from);
+  }
+  EXPECT_EQ(tried, (std::vector{neighbour, neighbour, far_one, neighbour}));
+}
+
 TEST_F(SyncSources, ASourceWhoseWritesAreAllHeldBackDelaysNoRefill) {
   auto now = std::make_shared<ring>(*sites("b"));
   now->buckets[0].mode = bucket_mode::causal;

@@ -56,6 +56,8 @@ TEST_F(ChangeWait, AnAutomaticChangeStaysJointIfItCouldNotSettle) {
   EXPECT_EQ(waits_for(now, state), "to be heard by n0, n2");
   state.may_be_vacated = {a, e};
   EXPECT_EQ(waits_for(now, state), "");
+  state.may_be_vacated = {d};
+  EXPECT_EQ(waits_for(now, state), "to be heard by n3") << "it has its copy, and would serve nobody";
 }
 
 TEST_F(ChangeWait, ACopyNeedsEnoughOwnersWithoutDamage) {

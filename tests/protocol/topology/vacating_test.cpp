@@ -36,9 +36,13 @@ struct cluster {
   bool pass(int count) {
     for (; count > 0; --count) {
       clock += seconds{1};
+      auto heard = heard_by_peers;
+      for (const auto& m : now.members)
+        if (auto i = to_index(m.id); down.count(i) + heard_by_n0_alone.count(i) == 0 && states[i] != fitness::slow)
+          heard.insert(m.id);
       for (const auto& m : now.members)
         if (down.count(to_index(m.id)) == 0) {
-          watch.on_heartbeat(m.id, to_id_ranges(heard_by_peers), states[to_index(m.id)], clock);
+          watch.on_heartbeat(m.id, to_id_ranges({heard.begin(), heard.end()}), states[to_index(m.id)], clock);
           facts.plan.state.progress[m.id].epoch = now.epoch;
         }
       facts.seen = watch.update(now, fitness::fit, clock);
@@ -113,7 +117,8 @@ struct cluster {
   seconds clock{};
   std::set<uint32_t> down;
   std::map<uint32_t, fitness> states;
-  std::vector<node_id> heard_by_peers;
+  std::set<node_id> heard_by_peers; ///< Although n0 does not hear them.
+  std::set<uint32_t> heard_by_n0_alone;
 };
 
 TEST(Vacating, MovesOnlyThePlacesOfTheAbsentMemberAndKeepsIt) {
@@ -456,6 +461,35 @@ TEST(Vacating, GivesTheVoteBackAtOnceAndTakesItAgain) {
   EXPECT_TRUE(c.now.members[5].votes());
   c.pass(3);
   EXPECT_FALSE(c.now.members[5].votes());
+}
+
+TEST(Vacating, GivesNoVoteToAMemberThatOnlyAMinorityHears) {
+  cluster c{5};
+  c.vacate(4);
+  c.down.clear();
+  c.heard_by_n0_alone = {4};
+  EXPECT_FALSE(c.pass(10));
+  EXPECT_FALSE(c.now.members[4].votes());
+  c.heard_by_n0_alone.clear();
+  c.pass(1);
+  EXPECT_TRUE(c.now.members[4].votes());
+}
+
+TEST(Vacating, LeavesAStrongPartitionWithTheNextOwnerThatAloneHasIt) {
+  cluster c{5, 1, {1, 1, 1}};
+  c.now.buckets[0].mode = bucket_mode::strong;
+  c.adopt(deal_roles(c.now).value());
+  auto& [vnode, roles] = *std::find_if(c.now.roles.begin(), c.now.roles.end(),
+                                       [](const auto& x) { return x.second.primary == node_id{1}; });
+  auto partition = vnode.partition;
+  c.now.next = c.now.owners;
+  c.now.next[partition] = {node_id{2}};
+  c.now.job = topology_job{c.now.epoch, {"return n2"}, false, c.now.members, {}};
+  roles.in_sync = {roles.primary = node_id{2}};
+  c.down = {2};
+  c.pass(8);
+  c.finish();
+  EXPECT_EQ(c.now.owners_of(partition, c.now.buckets[0]), std::vector{node_id{2}});
 }
 
 TEST(Vacating, CountsLocalQuorumsInEachZone) {

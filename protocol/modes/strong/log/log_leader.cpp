@@ -240,7 +240,7 @@ bool log_leader::has_fit_link(node_id node, lease_instant now) const {
       (pace.peer == peer_pace::probation && !counts(node) && !lacks_quick_owners() && !pace.avoids_self))
     return false;
   // A slow primary gets no leases, and can be replaced only by an owner that it has taken into the in-sync set.
-  return pace.avoids_self || leases_.may_count_on(node, now);
+  return (pace.avoids_self && !leases_.leaves(node)) || leases_.may_count_on(node, now);
 }
 
 bool log_leader::needs_an_epoch(lease_instant now) const {
@@ -249,10 +249,10 @@ bool log_leader::needs_an_epoch(lease_instant now) const {
   if (resigning_ || std::any_of(asked_for_.begin(), asked_for_.end(), silent))
     return true;
   // An owner that follows and answers no lease request has voted against this node. Then it answers again.
-  // An unfit one, which counts as leaving, stays silent in every epoch.
+  // No epoch helps if it stands still or is unfit, which counts as leaving.
   return begun_ && now > changed_ + forgiven_after() && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
            return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) && !leases_.leaves(node) &&
-                  leases_.has_lapsed(node, changed_, now);
+                  leases_.is_heard(node, now) && leases_.has_lapsed(node, changed_, now);
          });
 }
 
