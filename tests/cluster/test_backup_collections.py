@@ -122,17 +122,6 @@ class CollectionCase(BackupCase):
             wait_until(lambda: isinstance(client.pipeline(fill)[-1], list), 60 * SLOWNESS, "the list is written")
         return elements
 
-    def start(self, cluster, *words):
-        process = subprocess.Popen(self.words(cluster, *words), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-        self.addCleanup(process.communicate)
-        self.addCleanup(process.kill)
-        return process
-
-    def finish(self, process, code=0):
-        errors = process.communicate(timeout=100 * SLOWNESS)[1]
-        self.assertEqual(process.returncode, code, errors)
-        return errors
-
 
 class Backups(CollectionCase):
     def refused_by_releases(self, directory, number):

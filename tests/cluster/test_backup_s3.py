@@ -11,7 +11,7 @@ import time
 
 import ports
 import s3
-from harness import SLOWNESS, child_setup, long, wait_until
+from harness import SLOWNESS, long, wait_until
 from test_backup import ONE_BUCKET, BackupCase
 
 URL = f"s3://{s3.BUCKET}/shop"
@@ -38,16 +38,10 @@ class TargetCase(BackupCase):
         """Inherits no AWS_* variable and no proxy. A variable that is None is unset."""
         inherited = {name: value for name, value in os.environ.items() if not re.match("AWS_|.*_proxy$", name, re.IGNORECASE)}
         given = {name: str(value) for name, value in {**self.variables, "HOME": self.home, **variables}.items() if value is not None}
-        process = subprocess.Popen(self.words(self.source, *words), cwd=self.home, env={**inherited, **given}, text=True,
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=child_setup())
-        self.addCleanup(process.stdout.close)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        return process
+        return self.start(self.source, *words, environment={**inherited, **given}, directory=self.home)
 
     def end(self, process, code=0):
-        said = process.communicate(timeout=120 * SLOWNESS)[0]
-        self.assertEqual(process.returncode, code, said)
+        said = self.finish(process, code)
         for secret in (s3.KEY_ID, s3.SECRET, TOKEN):
             self.assertNotIn(secret, said)
         return said

@@ -7,7 +7,7 @@ import time
 import unittest
 
 import resp
-from harness import BINARY, SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, child_setup, wait_until
 
 BUCKETS = [
     {"name": "default", "db": 0},
@@ -32,6 +32,21 @@ class DumpCase(ClusterCase):
                               timeout=100 * SLOWNESS, check=False)
         self.assertEqual(done.returncode, code, done.stderr.decode())
         return done.stdout, done.stderr.decode()
+
+    def start(self, cluster, *words, environment=None, directory=None):
+        """Runs a tool in the background."""
+        process = subprocess.Popen(self.words(cluster, *words), cwd=directory or cluster.directory, env=environment, text=True,
+                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=child_setup())
+        self.addCleanup(process.stdout.close)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def finish(self, process, code=0):
+        """-> all that the tool has printed."""
+        said = process.communicate(timeout=120 * SLOWNESS)[0]
+        self.assertEqual(process.returncode, code, said)
+        return said
 
     def fill(self, node, count, db=0, size=10):
         with node.client(db=db) as client:
