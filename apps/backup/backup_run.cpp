@@ -159,17 +159,16 @@ void backup_run::choose_chain(saved_bucket bucket) {
 }
 
 bool backup_run::save_bucket(size_t number) {
-  constexpr int tries_max = 5;
   auto& bucket = point_.buckets[number];
   method how{text_in(bucket.settings, "mode") == "strong", {}};
   auto last = try_bucket(number, how);
-  for (auto tries = 1; last == outcome::try_again && tries < tries_max; ++tries) {
+  for (auto tries = 1; last == outcome::try_again && tries < snapshot_tries_max; ++tries) {
     progress_->clear();
     std::cerr << fmt::format("bucket {} is {}: {}\n", bucket.name(),
                              how.by_snapshots ? "read again" : "saved key by key, not as of one moment",
                              harmless(std::exchange(why_, {})));
-    if (how.by_snapshots) // A damaged or failed primary needs a moment to be replaced.
-      std::this_thread::sleep_for(std::chrono::milliseconds{400} * tries);
+    if (how.by_snapshots)
+      std::this_thread::sleep_for(snapshot_pause * tries);
     last = try_bucket(number, how);
   }
   if (last == outcome::stopped || interrupted())
@@ -178,7 +177,7 @@ bool backup_run::save_bucket(size_t number) {
     nodes_.shorten_patience(patience_after_gap);
     if (!nodes_.move_on() || !nodes_.ask_status())
       return false;
-    bucket.covered.gap = "keys may be missing: " + std::exchange(why_, {});
+    bucket.covered.add_gap(std::exchange(why_, {}));
   }
   return bucket.covered.gap.empty() || count_keys(number);
 }
@@ -194,16 +193,13 @@ bool backup_run::count_keys(size_t number) {
   return why_.empty();
 }
 
-/// A scan for a prefix that hardly any key has visits each partition once.
 bool backup_run::can_read_some(const std::string& name, method& how) {
-  auto& survey = how.survey.emplace(nodes_, *nodes_.find_bucket(name), scan_scope{"crema:survey:*", {}, false});
-  survey.accept_gaps();
-  do {
-    if (auto page = survey.next(); !page) {
-      why_ = page.error().text;
-      return false;
-    }
-  } while (survey.cursor() != "0");
+  auto found = survey_partitions(nodes_, *nodes_.find_bucket(name));
+  if (!found) {
+    why_ = found.error().text;
+    return false;
+  }
+  const auto& survey = how.survey.emplace(std::move(*found));
   if (survey.gaps().size() == (survey.bucket().one_partition ? 1 : survey.bucket().partitions))
     why_ = survey.gaps().begin()->second;
   return why_.empty();
@@ -252,7 +248,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   auto looked_at_before = looked_at_;
   bucket_scan scan{nodes_, *nodes_.find_bucket(bucket.name())};
   const auto& source = how.by_snapshots && how.survey ? *how.survey : scan;
-  auto whole = how.by_snapshots ? saver.save_snapshots(bucket.name(), source.gaps()) : saver.save_key_by_key(scan);
+  auto whole = how.by_snapshots ? saver.save_snapshots(source) : saver.save_key_by_key(scan);
   auto setback = saver.set_back_by();
   auto is_set_back = setback != bucket_saver::setback::none;
   auto is_unreadable = !whole && is_writable && out.error().empty() && known.error().empty() && !interrupted();
@@ -268,6 +264,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
       return outcome::stopped;
     why_ = sharded ? "it has been sharded" : saver.error();
     how.by_snapshots = sharded || setback != bucket_saver::setback::no_snapshots;
+    how.drift = how.by_snapshots ? "" : why_;
     if (sharded) {
       bucket = std::move(*sharded);
       chains_[number].clear();
@@ -280,6 +277,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   bucket.missing = saver.missing();
   bucket.in_import = saver.has_found_import();
   bucket.covered = source.covered();
+  bucket.covered.drift = how.drift;
   bytes_ += out.bytes();
   if (!end_part()) { // Also of a try that was interrupted: nothing need be read twice.
     why_ = !out.error().empty() ? out.error() : why_;

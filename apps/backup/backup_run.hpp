@@ -51,6 +51,7 @@ private:
     bool by_snapshots = false;
     std::optional<bucket_scan> survey; ///< Has found the partitions of a strong bucket that cannot be read.
     bool has_failed = false;
+    std::string drift{}; ///< Why a strong bucket is not read by snapshots.
   };
   enum class outcome : uint8_t { saved, try_again, unreadable, stopped };
 

@@ -57,166 +57,69 @@ bool bucket_saver::finish() {
   return known_.error().empty() ? goes_on() : fail(known_.error());
 }
 
-bool bucket_saver::save_snapshots(const std::string& bucket, const bucket_scan::partition_gaps& skipped) {
-  begin(bucket, skipped);
-  if (skipped.empty() && !(order_.one_partition ? open_whole() : open_cut()))
-    return false;
-  for (uint32_t partition = 0; partition < (order_.one_partition ? 1 : order_.partitions); ++partition)
-    if (skipped.count(partition) == 0 && !save_partition(partition))
-      return false;
-  return finish();
+bool bucket_saver::save_snapshots(const bucket_scan& survey) {
+  begin(survey.bucket().name, survey.gaps());
+  snapshot_scan scan{nodes_, survey.bucket(), survey.skipped()};
+  auto done = scan.open();
+  while (done && scan.has_more())
+    done = save_page(scan);
+  if (done || has_snapshot_ended(done.error()))
+    scan.close();
+  if (done)
+    return finish();
+  setback_ = has_snapshot_ended(done.error())      ? setback::snapshot_ended
+             : are_snapshots_refused(done.error()) ? setback::no_snapshots
+                                                   : setback::none;
+  return fail(done.error().text);
 }
 
-std::optional<resp_reply> bucket_saver::ask_snapshot(const std::vector<std::string>& words) {
-  auto told = goes_on() ? nodes_.ask(words) : std::nullopt;
-  if (!told)
-    return lost_nodes(), std::nullopt;
-  return check_snapshot_reply(*told) ? std::move(told) : std::nullopt;
+result<void> bucket_saver::checked(bool has_succeeded) {
+  return goes_on() && has_succeeded ? result<void>{} : crema::fail(error_);
 }
 
-bool bucket_saver::check_snapshot_reply(const resp_reply& told) {
-  return !told.is_error() || fail_snapshot(without_code(told.text));
-}
-
-bool bucket_saver::fail_snapshot(std::string error) {
-  if (ends_snapshot(error))
-    setback_ = setback::snapshot_ended;
-  else if (error.rfind("NOPERM", 0) == 0 || error.find("unknown command") != std::string::npos)
-    setback_ = setback::no_snapshots;
-  return fail(std::move(error));
-}
-
-bool bucket_saver::open_whole() {
-  auto opened = open_only_partition(nodes_);
-  if (!opened)
-    return fail_snapshot(opened.error().text);
-  cut_.push_back(std::move(*opened));
-  return true;
-}
-
-/// A cluster with an older member has no cuts, but no transactions across partitions either.
-bool bucket_saver::open_cut() {
-  auto told = nodes_.ask({"KV.SNAPSHOT", "0", "CUT"});
-  if (!told)
-    return lost_nodes();
-  if (told->is_error())
-    return told->text == "ERR syntax error" || told->text.rfind("CROSSSLOT", 0) == 0 || check_snapshot_reply(*told);
-  if (told->elements.size() != order_.partitions)
-    return fail("the reply to KV.SNAPSHOT cannot be read");
-  for (auto& id : told->elements)
-    cut_.push_back({std::to_string(cut_.size()), std::move(id.text)});
-  cut_used_at_ = std::chrono::steady_clock::now();
-  return true;
-}
-
-/// A primary ends a snapshot that is not used for a minute.
-bool bucket_saver::keep_cut_open() {
-  constexpr std::chrono::seconds idle_max{20};
-  auto now = std::chrono::steady_clock::now();
-  if (cut_.empty() || now - cut_used_at_ < idle_max)
-    return true;
-  cut_used_at_ = now;
-  std::vector<command_words> reads; // They count as one request for --rate.
-  reads.reserve(cut_.size());
-  for (const auto& x : cut_)
-    reads.push_back({"KV.SNAPSHOT", x.partition, "READ", x.id});
-  auto replies = nodes_.ask_all(std::move(reads), true);
-  if (!replies)
-    return lost_nodes();
-  return std::all_of(replies->begin(), replies->end(), [this](const resp_reply& x) { return check_snapshot_reply(x); });
-}
-
-bool bucket_saver::save_partition(uint32_t partition) {
-  auto number = std::to_string(partition);
-  if (cut_.empty()) {
-    auto opened = ask_snapshot({"KV.SNAPSHOT", number, "OPEN"});
-    if (!opened)
-      return false;
-    cut_.push_back({number, std::move(opened->text)});
-  }
-  auto id = std::move(cut_.front().id);
-  cut_.pop_front();
-  for (std::optional<std::string> after{""}; after;) {
-    auto listed = ask_snapshot({"KV.SNAPSHOT", number, "LIST", id, *after, std::to_string(nodes_.page_keys())});
-    if (!listed)
-      return false;
-    auto& parts = listed->elements;
-    if (parts.size() != 3 || parts[1].elements.size() != parts[2].elements.size())
-      return fail("the reply to KV.SNAPSHOT cannot be read");
-    std::vector<std::string> keys;
-    for (auto& x : parts[1].elements)
-      keys.push_back(std::move(x.text));
-    if (!compare(keys))
-      return false;
-    auto version = parts[2].elements.begin();
-    for (auto& x : page_)
-      if (x.listed) {
-        x.changed = version++->text != x.before;
-        ++keys_;
-      }
-    if (!read_from_snapshot({number, id}) || !keep_cut_open() || !after_page_(keys.size()))
-      return fail(out_.error());
-    if (!nodes_.pace(keys.size()))
-      return lost_nodes();
-    after = parts[0].what == reply_kind::nil ? std::nullopt : std::optional{parts[0].text};
-  }
-  return ask_snapshot({"KV.SNAPSHOT", number, "CLOSE", id}).has_value();
-}
-
-bool bucket_saver::read_from_snapshot(const open_snapshot& from) {
-  const command_words command{"KV.SNAPSHOT", from.partition, "FETCH", from.id};
+result<void> bucket_saver::save_page(snapshot_scan& scan) {
+  CREMA_TRY(auto listed, scan.next(nodes_.page_keys()));
+  std::vector<std::string> keys;
+  for (auto& x : listed)
+    keys.push_back(std::move(x.key));
+  CREMA_CHECK(checked(compare(keys)));
+  keys.clear();
   std::vector<looked_at*> changed;
+  auto now = listed.begin();
   for (auto& x : page_)
-    if (x.changed)
+    if (x.listed && now++->version != x.before) {
       changed.push_back(&x);
-  for (auto next = changed.begin(); next != changed.end();) {
-    auto words = command;
-    std::transform(next, changed.end(), std::back_inserter(words), [](const looked_at* x) { return x->key; });
-    auto values = goes_on() ? nodes_.ask(words) : std::nullopt;
-    if (!values)
-      return lost_nodes();
-    words[2] = "READ";
-    if (values->is_error()) // The primary is of an older release, or one of the collections is damaged.
-      values = ask_snapshot(words);
-    if (!values)
-      return false;
-    if (values->elements.empty() || values->elements.size() > words.size() - command.size())
-      return fail("the reply to KV.SNAPSHOT cannot be read");
-    if (std::any_of(values->elements.begin(), values->elements.end(),
-                    [](const auto& x) { return x.what == reply_kind::nil; })) {
-      setback_ = setback::snapshot_ended;
-      return fail("the primary's replica may be damaged: its snapshot lacks a key that it has listed");
+      keys.push_back(x.key);
     }
-    for (auto& value : values->elements)
-      if (auto& x = **next++; !collection_export::applies_to(value))
-        write_reply(x, value);
-      else if (!save_collection(from, x, value))
-        return false;
-  }
+  keys_ += listed.size();
+  CREMA_CHECK(scan.read(keys, [&](size_t i, resp_reply& item) {
+    if (collection_export::applies_to(item))
+      return save_collection(&scan, *changed[i], item);
+    write_reply(*changed[i], item);
+    return checked(true);
+  }));
   write_gone(page_.size());
-  return goes_on();
+  return checked(goes_on() && after_page_(listed.size()) && (nodes_.pace(listed.size()) || lost_nodes()));
 }
 
-bool bucket_saver::save_collection(const open_snapshot& from, const looked_at& x, resp_reply& read) {
+result<void> bucket_saver::save_collection(snapshot_scan* from, const looked_at& x, resp_reply& read) {
   write_gone(static_cast<size_t>(&x - page_.data()));
-  collection_export parts{nodes_, from, x.key, read};
+  collection_export parts{nodes_, from != nullptr ? from->snapshot() : open_snapshot{}, x.key, read};
   for (auto more = true; more;) {
     auto part = parts.next();
+    if (!part && (has_snapshot_ended(part.error()) || is_cluster_lost(part.error())))
+      return unexpected{part.error()};
     if (!part) {
-      if (has_snapshot_ended(part.error()))
-        setback_ = setback::snapshot_ended;
-      if (has_snapshot_ended(part.error()) || is_cluster_lost(part.error()))
-        return fail(part.error().text);
       could_not_read(x, part.error().text);
-      return true;
+      return {};
     }
     more = !part->last;
-    if (!out_.write({x.key, read.elements[0].text, {}, std::move(*part)}) || !keep_cut_open() ||
-        (more && !after_page_(0)))
-      return fail(out_.error());
+    CREMA_CHECK(checked(out_.write({x.key, read.elements[0].text, {}, std::move(*part)}) && (!more || after_page_(0))));
+    if (more && from != nullptr)
+      CREMA_CHECK(from->keep_open());
   }
   ++changed_;
-  return true;
+  return {};
 }
 
 bool bucket_saver::save_key_by_key(bucket_scan& scan) {
@@ -349,7 +252,8 @@ void bucket_saver::write_reply(looked_at& x, resp_reply& told) {
   if (told.is_error())
     return could_not_read(x, without_code(told.text));
   if (collection_export::is_whole(told)) {
-    save_collection({}, x, told); // An error is seen by goes_on().
+    if (auto saved = save_collection(nullptr, x, told); !saved)
+      fail(saved.error().text);
     return;
   }
   auto now = saved_key_of(x.key, told);

@@ -5,13 +5,9 @@
 
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/part_writer.hpp"
-#include "apps/transfer/bucket_scan.hpp"
-#include "apps/transfer/collection_export.hpp"
 #include "apps/transfer/failures.hpp"
-#include "apps/transfer/pipeline.hpp"
+#include "apps/transfer/snapshot_scan.hpp"
 
-#include <chrono>
-#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -28,9 +24,9 @@ public:
       : nodes_(nodes), known_(known), out_(out), order_(order), failures_(failed), after_page_(std::move(after_page)) {}
 
   /// Both return false, and error() says why, if they did not get to the end. What is written is right all the same.
-  /// @param skipped the partitions that cannot be read now. With any, the others are not saved as of one moment.
+  /// @param survey its gaps are the partitions that cannot be read now.
   /// @pre The bucket is selected.
-  bool save_snapshots(const std::string& bucket, const bucket_scan::partition_gaps& skipped);
+  bool save_snapshots(const bucket_scan& survey);
   bool save_key_by_key(bucket_scan& scan);
   /// Why save_snapshots() has failed, if another try may succeed.
   enum class setback : uint8_t { none, snapshot_ended, no_snapshots };
@@ -55,15 +51,11 @@ private:
   bool lost_nodes();
   void begin(const std::string& bucket, const bucket_scan::partition_gaps& gaps);
   bool finish();
-  bool open_whole();
-  bool open_cut();
-  bool keep_cut_open();
-  bool save_partition(uint32_t partition);
-  bool read_from_snapshot(const open_snapshot& from);
-  bool save_collection(const open_snapshot& from, const looked_at& x, resp_reply& read);
-  std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
-  bool check_snapshot_reply(const resp_reply& told);
-  bool fail_snapshot(std::string error);
+  /// Fails with error() unless the step has succeeded and goes_on().
+  result<void> checked(bool has_succeeded);
+  result<void> save_page(snapshot_scan& scan);
+  /// @param from null if `read` has the whole collection.
+  result<void> save_collection(snapshot_scan* from, const looked_at& x, resp_reply& read);
   bool compare(const std::vector<std::string>& listed);
   bool ask_versions(bucket_scan& scan);
   bool read_changed(bucket_scan& scan);
@@ -85,8 +77,6 @@ private:
 
   std::string bucket_;
   const bucket_scan::partition_gaps* gaps_ = nullptr;
-  std::deque<open_snapshot> cut_; ///< The snapshots of the partitions that have not been begun.
-  std::chrono::steady_clock::time_point cut_used_at_;
   std::optional<saved_key> next_known_;
   std::vector<looked_at> page_;
   size_t written_ = 0; ///< So many of the page are done with.

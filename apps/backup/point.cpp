@@ -41,11 +41,14 @@ bool flag_in(const json& tree, const char* name) {
 /// The text of an error may quote bytes that are not UTF-8.
 json as_utf8(const json& texts) { return parse_json(json_text(texts)); }
 
-json json_of(const coverage& x) { return as_utf8({{"unread", x.unread}, {"lacking", x.lacking}, {"gap", x.gap}}); }
+json json_of(const coverage& x) {
+  return as_utf8({{"unread", x.unread}, {"lacking", x.lacking}, {"gap", x.gap}, {"drift", x.drift}});
+}
 
 coverage coverage_in(const json& tree) {
   auto unread = config::texts_in(tree, "unread"), lacking = config::texts_in(tree, "lacking");
-  return {{unread.begin(), unread.end()}, {lacking.begin(), lacking.end()}, text_in(tree, "gap")};
+  return {
+      {unread.begin(), unread.end()}, {lacking.begin(), lacking.end()}, text_in(tree, "gap"), text_in(tree, "drift")};
 }
 
 /// {"NAME": text}, or {"NAME_base64": text}.
@@ -187,7 +190,7 @@ std::string to_text(const backup_point& x) {
       buckets.back()["partitions"] = b.partitions;
     if (b.in_import)
       buckets.back()["in_import"] = true;
-    if (!b.covered.unread.empty() || !b.covered.gap.empty())
+    if (!b.covered.unread.empty() || !b.covered.is_whole())
       buckets.back()["coverage"] = json_of(b.covered);
   }
   json tree{{"format", format_of_backups},

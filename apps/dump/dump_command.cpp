@@ -1,4 +1,5 @@
-// crema dump: all keys of one bucket or of all, page by page as a bucket_scan returns them.
+// crema dump: all keys of one bucket or of all, page by page. A strong bucket comes from snapshots, and
+// any other from a bucket_scan.
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/status_table.hpp"
@@ -7,7 +8,7 @@
 #include "apps/dump/output.hpp"
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
-#include "apps/dump/replica_audit.hpp"
+#include "apps/dump/snapshot_dumper.hpp"
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/collection_scan.hpp"
@@ -48,7 +49,7 @@ struct dump_options : transfer_options {
   bool is_limited() const { return reachable || !group.empty(); }
 };
 
-class dump_run {
+class dump_run final : snapshot_dumper::sink {
   static constexpr uint64_t guarded_bytes_max = 1 << 20; ///< Redis holds a transaction in memory.
 
 public:
@@ -125,7 +126,7 @@ private:
     if (!libraries)
       failures_.add("the file lacks the function libraries: " + libraries.error().text);
     using commands::rdb::dialect;
-    rdb_.emplace(out_, o_.format == "rdb" ? dialect::redis_7_0 : dialect::valkey_9,
+    rdb_.emplace(out_, o_.format == "rdb" ? dialect::redis_7_0 : dialect::valkey_9, nodes_.partitions(),
                  libraries.value_or(std::vector<std::string>{}));
   }
 
@@ -141,22 +142,94 @@ private:
       if (!out_.write(select))
         return false;
     }
-    bucket_scan scan{nodes_, bucket, {o_.match, o_.group, o_.reachable}, cursor_};
-    std::string lost_keys;
-    if (bucket.strong && !o_.is_limited() && wait_until_served(nodes_, bucket.name))
-      lost_keys = find_lost_keys(nodes_, bucket);
-    else if (bucket.strong && !o_.is_limited())
+    bucket_begins_ = {out_.bytes(), keys_, cursor_ != "0"};
+    covered_ = {};
+    auto whole = bucket.strong ? dump_strong() : dump_key_by_key();
+    if (whole || !snapshot_dumper::position::of(cursor_)) // Otherwise the next run makes up for what is missing.
+      coverage_.add(bucket.name, covered_);
+    if (whole)
+      cursor_ = "0";
+    return whole;
+  }
+
+  /// Reads key by key what snapshots cannot give, and records why.
+  bool dump_strong() {
+    auto from = snapshot_dumper::position::of(cursor_);
+    if (!from) {
+      covered_.drift = "the cursor is of a dump without snapshots";
+      return dump_key_by_key();
+    }
+    auto done = dump_snapshots(*from);
+    if (done)
+      return true;
+    if (interrupted() || !out_.error().empty())
+      return false;
+    if (are_snapshots_refused(done.error()) || o_.reachable)
+      covered_.drift = done.error().text;
+    else
+      covered_.add_gap(done.error().text);
+    keys_ = rdb_ ? keys_ : bucket_begins_.keys;
+    return dump_key_by_key();
+  }
+
+  result<void> dump_snapshots(snapshot_dumper::position from) {
+    snapshot_dumper dumper{nodes_, *this, bucket_.name, o_.match, from};
+    if (!o_.is_limited() && wait_until_served(nodes_, bucket_.name))
+      return dumper.run({});
+    CREMA_TRY(auto survey, survey_partitions(nodes_, bucket_, scope()));
+    CREMA_CHECK(dumper.run(survey.skipped()));
+    take_findings(survey);
+    if (!survey.skipped().empty() && !bucket_.one_partition && survey.skipped().size() < bucket_.partitions)
+      covered_.drift = "a part of a bucket is read partition by partition";
+    return {};
+  }
+
+  void begin_bucket_again() override {
+    progress_->clear();
+    std::cerr << "bucket " << bucket_.name << " is read again: its snapshot has ended, and dumped keys have changed\n";
+    end_guard();
+    auto is_withdrawn = out_.rewind_to(bucket_begins_.bytes) && !bucket_begins_.is_resumed;
+    if (rdb_ && !is_withdrawn) {
+      covered_.add_gap("its snapshot has ended, and an RDB in a pipe cannot begin again (allowed: --output)");
+      return;
+    }
+    if (rdb_)
+      rdb_->rewind_bucket();
+    if (!is_withdrawn)
+      read_twice_.insert(bucket_.name);
+    keys_ = bucket_begins_.keys;
+    end_page("0");
+  }
+
+  bool end_page(const std::string& cursor) override {
+    if (!end_guard() || !out_.end_page())
+      return false;
+    keys_kept_ = keys_;
+    cursor_ = cursor;
+    return true;
+  }
+
+  scan_scope scope() const { return {o_.match, o_.group, o_.reachable}; }
+
+  bool dump_key_by_key() {
+    bucket_scan scan{nodes_, bucket_, scope(), snapshot_dumper::position::of(cursor_) ? "0" : cursor_};
+    if (!covered_.gap.empty())
       scan.accept_gaps();
     auto whole = dump_pages(scan);
-    auto covered = scan.covered();
-    if (!lost_keys.empty())
-      covered.gap += (covered.gap.empty() ? "keys are missing: " : "; ") + lost_keys;
-    coverage_.add(bucket.name, covered);
+    take_findings(scan);
+    return whole;
+  }
+
+  void take_findings(const bucket_scan& scan) {
+    auto found = scan.covered();
+    covered_.unread = found.unread;
+    covered_.lacking = found.lacking;
+    if (!found.gap.empty())
+      covered_.gap = found.gap;
     for (const auto& [why, partitions] : scan.left_out())
-      left_out_.push_back(fmt::format("left out of bucket {}: {} ({}): {}", bucket.name,
+      left_out_.push_back(fmt::format("left out of bucket {}: {} ({}): {}", bucket_.name,
                                       protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
                                       why));
-    return whole;
   }
 
   bool dump_pages(bucket_scan& scan) {
@@ -167,15 +240,12 @@ private:
         return false;
       }
       if (!page) { // For example, the user may not read this bucket.
-        coverage_.add(bucket_.name, {{}, {}, "keys are missing: " + page.error().text});
+        covered_.add_gap(page.error().text);
         break;
       }
-      if (!dump_keys(scan, std::move(*page)) || !end_guard() || !out_.end_page())
+      if (!dump_keys(scan, std::move(*page)) || !end_page(scan.cursor()))
         return false;
-      keys_kept_ = keys_;
-      cursor_ = scan.cursor();
     } while (cursor_ != "0");
-    cursor_ = "0";
     return true;
   }
 
@@ -185,6 +255,9 @@ private:
       std::cerr << line << "\n";
     for (const auto& line : o_.quiet ? std::vector<std::string>{} : coverage_.notes())
       std::cerr << harmless(line) << "\n";
+    for (const auto& bucket : read_twice_)
+      std::cerr << "warning: bucket " << bucket
+                << ": read again, so it may also have keys that were removed meanwhile\n";
     for (const auto& line : coverage_.warnings())
       std::cerr << "warning: " << harmless(line) << "\n";
     for (const auto& line : coverage_.gaps())
@@ -198,10 +271,10 @@ private:
   bool dump_keys(bucket_scan& scan, std::vector<std::string> listed) {
     std::vector<std::string> keys, collections;
     for (auto& key : listed)
-      if (!rdb_ || rdb_->is_new(key, nodes_.partitions()))
+      if (!rdb_ || rdb_->is_new(key))
         keys.push_back(std::move(key));
     collection_dumper dumper{nodes_, *nodes_.find_bucket(bucket_.name),
-                             [this](record&& x) { return write(std::move(x)); }};
+                             [this](record&& x) { return put(std::move(x)); }};
     if (bucket_.strong) {
       auto rest = dumper.dump_small(keys);
       if (!rest)
@@ -236,7 +309,7 @@ private:
       if (!found)
         note_failure(key, found.error().text);
       for (size_t i = 0; found && i < found->parts.size(); ++i)
-        if (!write({bucket_.name, key, {}, std::move(found->parts[i])}))
+        if (!put({bucket_.name, key, {}, std::move(found->parts[i])}))
           return false;
       if (!found || !found->parts.empty())
         keys.erase(std::find(keys.begin(), keys.end(), key));
@@ -256,7 +329,7 @@ private:
     return closed || !is_cluster_lost(closed.error());
   }
 
-  void note_failure(const std::string& key, const std::string& why) {
+  void note_failure(const std::string& key, const std::string& why) override {
     failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, why));
   }
 
@@ -268,19 +341,21 @@ private:
     if (collection_export::is_whole(told))
       return write_collection(key, told);
     if (auto values = values_in_reply(told))
-      write({bucket_.name, key, std::move(*values)}); // An error is seen by dump_keys().
+      put({bucket_.name, key, std::move(*values)}); // An error is seen by dump_keys().
     else
       failures_.add(values.error().text);
   }
 
   void write_collection(const std::string& key, resp_reply& told) {
     if (auto part = collection_export{nodes_, {}, key, told}.next())
-      write({bucket_.name, key, {}, std::move(*part)});
+      put({bucket_.name, key, {}, std::move(*part)});
     else
       note_failure(key, part.error().text);
   }
 
-  bool write(record&& x) {
+  bool write(record&& x) override { return (rdb_ && !rdb_->is_new(x.key)) || put(std::move(x)); }
+
+  bool put(record&& x) {
     keys_ += !x.part || (x.part->last && !x.part->cancelled) ? 1 : 0;
     std::string text;
     if (rdb_)
@@ -362,7 +437,13 @@ private:
   std::string cursor_ = "0";          ///< Of the page that is being dumped.
   std::string refusal_;
   std::vector<std::string> left_out_; ///< In words.
+  struct {
+    uint64_t bytes = 0, keys = 0;
+    bool is_resumed = false; ///< An earlier run has written its first keys.
+  } bucket_begins_;
+  coverage covered_; ///< Of the bucket that is being dumped.
   coverage_report coverage_;
+  std::set<std::string> read_twice_;    ///< The buckets of which the output also has a part of an earlier snapshot.
   std::optional<uint64_t> guard_began_; ///< Where in the output.
   uint64_t keys_ = 0, keys_kept_ = 0;   ///< The latter: in whole pages.
 };
@@ -410,10 +491,7 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")
       ->check(check_cursor);
   command->add_flag("--append", options->append, "Add to the file instead of writing it anew");
-  command->footer("A dump is no snapshot: a key that is renamed meanwhile can be missing. crema backup reads strong "
-                  "buckets as of one "
-                  "moment.\n"
-                  "Examples:\n  crema dump --output all.jsonl\n"
+  command->footer("Examples:\n  crema dump --output all.jsonl\n"
                   "  crema dump --bucket carts --match 'cart:*' | gzip > carts.jsonl.gz\n"
                   "  crema dump --format rdb --output dump.rdb\n"
                   "  crema dump --bucket default --format resp | redis-cli -p 6379 --pipe");

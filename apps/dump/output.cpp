@@ -100,6 +100,16 @@ void dump_output::drop_page() {
     fail("cut off the last page of");
 }
 
+bool dump_output::rewind_to(uint64_t bytes) {
+  if (!regular_ || !error_.empty() || !flush())
+    return false;
+  auto size = static_cast<off_t>(size_of(fd_) - (bytes_ - bytes));
+  if (::ftruncate(fd_, size) != 0 || ::lseek(fd_, size, SEEK_SET) < 0)
+    return fail("cut off the end of");
+  bytes_ = bytes;
+  return end_page();
+}
+
 bool dump_output::finish() {
   if (!error_.empty() || !end_page() || (ours_ && regular_ && ::fsync(fd_) != 0))
     return error_.empty() ? fail("write to") : false;

@@ -27,6 +27,8 @@ public:
   bool end_page();
   /// Takes back what has come since the last page, if that is possible.
   void drop_page();
+  /// Takes back all that has come since bytes() had this value. @returns false if that is not possible.
+  bool rewind_to(uint64_t bytes);
   /// Makes all later writes fail for this reason.
   void give_up(const std::string& why) { error_ = why; }
   /// On disk.

@@ -78,8 +78,9 @@ value_type collection_type_named(std::string_view name) {
 
 } // namespace
 
-rdb_output::rdb_output(dump_output& out, commands::rdb::dialect format, const std::vector<std::string>& libraries)
-    : out_(out), format_(format) {
+rdb_output::rdb_output(dump_output& out, commands::rdb::dialect format, uint32_t partitions,
+                       const std::vector<std::string>& libraries)
+    : out_(out), format_(format), partitions_(partitions) {
   auto start = commands::rdb::file_header(format);
   for (const auto& code : libraries)
     commands::rdb::append_function(start, code);
@@ -94,18 +95,24 @@ void rdb_output::emit(std::string_view bytes) {
 void rdb_output::begin_bucket(const bucket_facts& bucket) {
   bucket_ = bucket;
   last_keys_.clear();
+  checksum_before_bucket_ = checksum_;
 }
 
-bool rdb_output::is_new(const std::string& key, uint32_t partitions) {
-  auto& last = last_keys_[protocol::partition_of(key, partitions)];
-  if (key <= last) // No key is empty.
-    return false;
-  last = key;
-  return true;
+void rdb_output::rewind_bucket() {
+  last_keys_.clear();
+  checksum_ = checksum_before_bucket_;
+  selected_db_.reset();
+}
+
+bool rdb_output::is_new(const std::string& key) const {
+  auto last = last_keys_.find(protocol::partition_of(key, partitions_));
+  return last == last_keys_.end() || key > last->second;
 }
 
 /// A bucket without keys is not selected, so Redis need not have its db.
 std::string rdb_output::key_record(uint8_t encoding, const std::string& key, uint64_t expires_at) {
+  if (is_new(key))
+    last_keys_[protocol::partition_of(key, partitions_)] = key;
   std::string bytes;
   if (std::exchange(selected_db_, bucket_.db) != bucket_.db)
     commands::rdb::append_select_db(bytes, bucket_.db);

@@ -16,13 +16,16 @@ namespace crema::cli {
 class rdb_output {
 public:
   /// Writes the header and the source code of the function libraries.
-  rdb_output(dump_output& out, commands::rdb::dialect format, const std::vector<std::string>& libraries);
+  /// @param partitions those of the ring. Each lies within one partition of a bucket, before and after a sharding.
+  rdb_output(dump_output& out, commands::rdb::dialect format, uint32_t partitions,
+             const std::vector<std::string>& libraries);
 
   void begin_bucket(const bucket_facts& bucket);
-  /// Redis refuses a file that has a key twice. SCAN lists a partition in the order of its keys, and begins it again
-  /// after a change of nodes or a sharding. @returns false for a key that it has listed before.
-  /// @param partitions those of the ring. Each lies within one partition of the bucket, before and after a sharding.
-  bool is_new(const std::string& key, uint32_t partitions);
+  /// Forgets the keys of the bucket, which the output has taken back.
+  void rewind_bucket();
+  /// Redis refuses a file that has a key twice. A partition is listed in the order of its keys, and begins again after
+  /// a change of nodes or a sharding. @returns false for a key that is not behind the written ones.
+  bool is_new(const std::string& key) const;
   void write(const record& x);
   /// Without this, the file has no end, and Redis refuses it.
   void finish();
@@ -43,7 +46,8 @@ private:
   dump_output& out_;
   commands::rdb::dialect format_;
   bool needs_redis_7_4_ = false; // A hash has deadlines, which the version in the header lacks.
-  uint64_t checksum_ = 0;
+  uint32_t partitions_;
+  uint64_t checksum_ = 0, checksum_before_bucket_ = 0;
   bucket_facts bucket_;
   std::optional<uint64_t> selected_db_;
   std::map<uint32_t, std::string> last_keys_; // By partition.

@@ -47,6 +47,15 @@ void bucket_scan::accept_gaps() {
   nodes_.shorten_patience(patience_after_gap);
 }
 
+std::set<uint32_t> bucket_scan::skipped() const {
+  std::set<uint32_t> all;
+  for (const auto& [partition, why] : gaps_)
+    all.insert(partition);
+  for (const auto& [why, partitions] : left_out_)
+    all.insert(partitions.begin(), partitions.end());
+  return all;
+}
+
 coverage bucket_scan::covered() const {
   auto all = covered_;
   constexpr size_t causes_max = 8;

@@ -54,6 +54,8 @@ public:
   /// The partitions of which keys may be missing, each with the cause. A bucket in one partition has only number 0.
   using partition_gaps = std::map<uint32_t, std::string>;
   const partition_gaps& gaps() const { return gaps_; }
+  /// The partitions with a gap or outside the scope.
+  std::set<uint32_t> skipped() const;
   /// Makes the scan begin as if the patience had ended.
   void accept_gaps();
   /// The partitions outside the scope, by the reason.

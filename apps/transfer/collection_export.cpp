@@ -7,15 +7,21 @@
 
 namespace crema::cli {
 
+result<std::vector<resp_reply>> ask_for_snapshots(pipeline& nodes, std::vector<command_words> commands) {
+  auto replies = interrupted() ? std::nullopt : nodes.ask_all(std::move(commands), true);
+  if (!replies)
+    return fail(errc::shutting_down, interrupted() ? "interrupted" : nodes.why());
+  for (const auto& x : *replies)
+    if (x.is_error())
+      return fail(without_code(x.text));
+  return std::move(*replies);
+}
+
 result<resp_reply> ask_for_snapshot(pipeline& nodes, const std::string& partition, const command_words& arguments) {
   command_words words{"KV.SNAPSHOT", partition};
   words.insert(words.end(), arguments.begin(), arguments.end());
-  auto told = interrupted() ? std::nullopt : nodes.ask(words);
-  if (!told)
-    return fail(errc::shutting_down, interrupted() ? "interrupted" : nodes.why());
-  if (told->is_error())
-    return fail(without_code(told->text));
-  return std::move(*told);
+  CREMA_TRY(auto replies, ask_for_snapshots(nodes, {std::move(words)}));
+  return std::move(replies.front());
 }
 
 /// Partition 0 also exists after the bucket has been sharded, but then holds only some of its keys. So the same node is
@@ -51,10 +57,8 @@ result<open_snapshot> open_partition_of(pipeline& nodes, const std::string& buck
 
 bool is_cluster_lost(const failure& x) { return x.why == errc::shutting_down; }
 
-bool has_snapshot_ended(const failure& x) { return ends_snapshot(x.text); }
-
-bool ends_snapshot(const std::string& error) {
-  return error.rfind("NOSNAPSHOT", 0) == 0 || error.rfind("TRYAGAIN", 0) == 0;
+bool has_snapshot_ended(const failure& x) {
+  return x.text.rfind("NOSNAPSHOT", 0) == 0 || x.text.rfind("TRYAGAIN", 0) == 0;
 }
 
 /// [version, type, [expiry]], and from FETCH also the first part.

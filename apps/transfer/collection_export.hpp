@@ -16,14 +16,15 @@ struct open_snapshot {
 
 /// Sends KV.SNAPSHOT with these arguments. An error reply becomes a failure with the same text.
 result<resp_reply> ask_for_snapshot(pipeline& nodes, const std::string& partition, const command_words& arguments);
+/// The same for several whole commands in one round trip.
+result<std::vector<resp_reply>> ask_for_snapshots(pipeline& nodes, std::vector<command_words> commands);
 /// Opens the selected bucket, which is in one partition. Fails with an ended snapshot if it has been sharded.
 result<open_snapshot> open_only_partition(pipeline& nodes);
 /// Opens the partition that holds a key now, also if the bucket has been sharded. @pre `bucket` is known and selected.
 result<open_snapshot> open_partition_of(pipeline& nodes, const std::string& bucket, const std::string& key);
-/// True for an error reply after which a new snapshot may succeed.
-bool ends_snapshot(const std::string& error);
 /// True if ask_for_snapshot() has failed because no node answers, or because of an interrupt.
 bool is_cluster_lost(const failure& x);
+/// True for a failure after which a new snapshot may succeed.
 bool has_snapshot_ended(const failure& x);
 
 class collection_export {

@@ -14,6 +14,8 @@ void coverage_report::add(const std::string& bucket, const coverage& x) {
   auto names = [](const std::set<std::string>& nodes) { return joined({nodes.begin(), nodes.end()}); };
   if (!x.gap.empty())
     note(gaps_, x.gap);
+  else if (!x.drift.empty())
+    note(warnings_, "not read as of one moment, so a value that moved to another key may be missing: " + x.drift);
   if (!x.lacking.empty())
     note(warnings_, "the last writes of " + names(x.unread) + ", which could not be read, may be missing");
   else if (!x.unread.empty() && x.gap.empty())

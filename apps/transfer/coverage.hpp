@@ -15,9 +15,12 @@ struct coverage {
   std::set<std::string> lacking;
   /// Not empty: why any write may be missing. The command then fails.
   std::string gap;
+  /// Not empty: why a strong bucket was not read as of one moment, so that a value that moved may be missing.
+  std::string drift{};
 
-  /// True if every write quorum was met.
-  bool is_whole() const { return lacking.empty() && gap.empty(); }
+  /// True if no write can be missing.
+  bool is_whole() const { return lacking.empty() && gap.empty() && drift.empty(); }
+  void add_gap(const std::string& why) { gap += (gap.empty() ? "keys may be missing: " : "; ") + why; }
 };
 
 /// The coverage of several buckets as sentences, one for all buckets of which the same is true.
@@ -25,7 +28,8 @@ class coverage_report {
 public:
   void add(const std::string& bucket, const coverage& x);
   std::vector<std::string> gaps() const { return in_words(gaps_); }
-  /// These two name the members that were not read: where they can make a write quorum, and where they cannot.
+  /// These two name the members that were not read: where they can make a write quorum, and where they cannot. A drift
+  /// is a warning too.
   std::vector<std::string> warnings() const { return in_words(warnings_); }
   std::vector<std::string> notes() const { return in_words(notes_); }
 
