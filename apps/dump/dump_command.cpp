@@ -5,6 +5,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/dump/collection_commands.hpp"
 #include "apps/dump/collection_dumper.hpp"
+#include "apps/dump/marks.hpp"
 #include "apps/dump/output.hpp"
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
@@ -68,9 +69,11 @@ public:
     progress_ = std::make_unique<progress>(o_.quiet || on_terminal, estimate());
     if (o_.is_rdb())
       begin_rdb();
+    if (o_.format == "resp" && o_.cursor.empty())
+      out_.write(resp_frame.begin);
     auto whole = std::all_of(buckets_.begin(), buckets_.end(), [this](const auto& b) { return dump_bucket(b); });
-    if (whole && rdb_)
-      rdb_->finish();
+    if (whole)
+      write_end();
     if (!whole || !out_.finish())
       return stop();
     progress_->end("dumped", keys_, out_.bytes());
@@ -249,22 +252,63 @@ private:
     return true;
   }
 
-  /// Also with --quiet: a dump that is not complete must say so. --reachable asks for whatever can be read.
+  /// What the dump may lack although it succeeds. --reachable asks for whatever can be read.
+  std::vector<std::string> warnings() const {
+    auto all = coverage_.warnings();
+    for (const auto& bucket : read_twice_)
+      all.push_back("bucket " + bucket + ": read again, so it may also have keys that were removed meanwhile");
+    for (auto& line : o_.reachable ? coverage_.gaps() : std::vector<std::string>{})
+      all.push_back(std::move(line));
+    return all;
+  }
+
+  void write_marks() {
+    for (const auto& lines : {o_.reachable ? left_out_ : coverage_.gaps(), warnings(), failures_.shown()})
+      for (const auto& line : lines)
+        write_mark(line);
+  }
+
+  void write_mark(const std::string& text) {
+    record x{{}, std::string{mark_key}, {{text, 0, mark_expires_at}}};
+    std::string bytes;
+    if (rdb_)
+      rdb_->write_mark(text);
+    else if (o_.format == "json")
+      bytes = line_of(x);
+    else
+      append_command(bytes, set_command(x, x.values.front()));
+    out_.write(bytes); // finish() reports an error.
+  }
+
+  void write_end() {
+    write_marks();
+    if (rdb_)
+      return rdb_->finish();
+    if (o_.format == "resp") {
+      out_.write(resp_frame.end);
+      return;
+    }
+    if (out_.bytes() == 0 && !o_.cursor.empty()) // The end needs a line.
+      write_mark("");
+    if (out_.bytes() > 0)
+      out_.extend_last_line(json_frame.end);
+  }
+
+  std::string line_of(const record& x) const {
+    auto line = to_json(x);
+    return out_.bytes() == 0 && o_.cursor.empty() ? line.insert(line.size() - 1, json_frame.begin) : line;
+  }
+
+  /// Also with --quiet: a dump that is not complete must say so.
   void tell_coverage() {
     for (const auto& line : left_out_)
       std::cerr << line << "\n";
     for (const auto& line : o_.quiet ? std::vector<std::string>{} : coverage_.notes())
       std::cerr << harmless(line) << "\n";
-    for (const auto& bucket : read_twice_)
-      std::cerr << "warning: bucket " << bucket
-                << ": read again, so it may also have keys that were removed meanwhile\n";
-    for (const auto& line : coverage_.warnings())
+    for (const auto& line : warnings())
       std::cerr << "warning: " << harmless(line) << "\n";
-    for (const auto& line : coverage_.gaps())
-      if (o_.reachable)
-        std::cerr << "warning: " << harmless(line) << "\n";
-      else
-        failures_.add(harmless(line));
+    for (const auto& line : o_.reachable ? std::vector<std::string>{} : coverage_.gaps())
+      failures_.add(harmless(line));
   }
 
   /// A strong bucket gives many keys per request. Each remaining key takes a request, and a collection takes several.
@@ -361,7 +405,7 @@ private:
     if (rdb_)
       rdb_->write(x);
     else if (o_.format == "json")
-      text = to_json(x);
+      text = line_of(x);
     else if (x.part)
       append_part(text = begin_guard(), x.key, std::move(*x.part));
     else
@@ -401,6 +445,10 @@ private:
   int stop() {
     progress_->clear();
     out_.drop_page();
+    if (!rdb_ && out_.error().empty()) { // The run that continues this one does not know its marks.
+      write_marks();
+      out_.finish();
+    }
     tell_coverage();
     failures_.tell();
     failed(!out_.error().empty() ? out_.error()

@@ -1,6 +1,7 @@
 // crema load: writes what `crema dump` has written, or SET commands, into the cluster.
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
+#include "apps/ctl/status_table.hpp"
 #include "apps/dump/input_format.hpp"
 #include "apps/dump/load_input.hpp"
 #include "apps/dump/reader.hpp"
@@ -91,6 +92,11 @@ public:
     expired_ += collections_.expired();
     if (expired_ > 0 && !o_.quiet)
       std::cerr << fmt::format("{} keys have expired since the dump, and were left out\n", expired_);
+    const std::string cut_short = "the dump lacks its end, so it was cut short or filtered, and keys may be missing";
+    if (reader_.lacks_end() && in_.is_pipe()) // A pipeline may filter on purpose, and has exit codes of its own.
+      std::cerr << "warning: " << cut_short << "\n";
+    else if (reader_.lacks_end())
+      failures_.add(cut_short);
     return tell_failures();
   }
 
@@ -100,6 +106,8 @@ private:
   }
 
   int tell_failures() {
+    for (const auto& mark : reader_.marks())
+      std::cerr << "warning: the dump is marked: " << harmless(mark) << "\n";
     for (auto& line : room_.left_out_in_words())
       failures_.add(std::move(line));
     return failures_.tell();

@@ -35,13 +35,15 @@ bool dump_output::open(const std::string& file, bool append, bool lines) {
   fd_ = STDOUT_FILENO;
   if (!file.empty()) {
     name_ = file;
-    fd_ = ::open(file.c_str(), O_CREAT | O_CLOEXEC | (append ? O_RDWR | O_APPEND : O_WRONLY | O_TRUNC), 0666);
+    fd_ = ::open(file.c_str(), O_CREAT | O_CLOEXEC | (append ? O_RDWR | O_APPEND : O_WRONLY | O_TRUNC),
+                 S_IRUSR | S_IWUSR);
     if (fd_ < 0)
       return fail("open");
     ours_ = true;
   }
   struct stat found {};
   regular_ = ::fstat(fd_, &found) == 0 && S_ISREG(found.st_mode);
+  holds_newline_ = lines && !regular_;
   if (ours_ && regular_ && append && lines && !cut_off_half_line())
     return fail("read the end of");
   page_begins_ = size_of(fd_);
@@ -70,15 +72,24 @@ bool dump_output::write(std::string_view bytes) {
   return buffer_.size() < buffer_bytes_max || flush();
 }
 
+bool dump_output::extend_last_line(std::string_view space) {
+  if (!buffer_.empty())
+    buffer_.pop_back();
+  else if (!rewind_to(bytes_ - 1))
+    return false;
+  return write(space) && write("\n");
+}
+
 bool dump_output::flush() {
-  for (std::string_view left{buffer_}; !left.empty();) {
+  auto size = buffer_.size() - (holds_newline_ && !buffer_.empty() ? 1 : 0);
+  for (std::string_view left{buffer_.data(), size}; !left.empty();) {
     auto written = ::write(fd_, left.data(), left.size());
     if (written > 0)
       left.remove_prefix(static_cast<size_t>(written));
     else if (errno != EINTR)
       return fail("write to");
   }
-  buffer_.clear();
+  buffer_.erase(0, size);
   return true;
 }
 
@@ -94,23 +105,27 @@ bool dump_output::end_page() {
   return true;
 }
 
+/// Standard output may lack O_APPEND, so its offset has to follow.
+bool dump_output::cut_to(uint64_t size) {
+  return (::ftruncate(fd_, static_cast<off_t>(size)) == 0 && ::lseek(fd_, 0, SEEK_END) >= 0) ||
+         fail("cut off the end of");
+}
+
 void dump_output::drop_page() {
-  buffer_.clear();
-  if (regular_ && size_of(fd_) > page_begins_ && ::ftruncate(fd_, static_cast<off_t>(page_begins_)) != 0)
-    fail("cut off the last page of");
+  buffer_.resize(holds_newline_ && !buffer_.empty() && buffer_.front() == '\n' ? 1 : 0);
+  if (regular_ && size_of(fd_) > page_begins_)
+    cut_to(page_begins_);
 }
 
 bool dump_output::rewind_to(uint64_t bytes) {
-  if (!regular_ || !error_.empty() || !flush())
+  if (!regular_ || !error_.empty() || !flush() || !cut_to(size_of(fd_) - (bytes_ - bytes)))
     return false;
-  auto size = static_cast<off_t>(size_of(fd_) - (bytes_ - bytes));
-  if (::ftruncate(fd_, size) != 0 || ::lseek(fd_, size, SEEK_SET) < 0)
-    return fail("cut off the end of");
   bytes_ = bytes;
   return end_page();
 }
 
 bool dump_output::finish() {
+  holds_newline_ = false;
   if (!error_.empty() || !end_page() || (ours_ && regular_ && ::fsync(fd_) != 0))
     return error_.empty() ? fail("write to") : false;
   if (ours_) {

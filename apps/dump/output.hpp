@@ -20,6 +20,8 @@ public:
   /// @returns false, and error() says why; so do the others.
   bool open(const std::string& file, bool append, bool lines);
   bool write(std::string_view bytes);
+  /// Puts white space before the last newline. @pre The output has lines, and bytes() > 0.
+  bool extend_last_line(std::string_view space);
   bool can_overwrite() const { return ours_ && regular_; }
   /// Replaces the first bytes. @pre can_overwrite(), and the file was not opened to append.
   bool overwrite_start(std::string_view bytes);
@@ -41,11 +43,13 @@ private:
   bool fail(const char* what);
   bool flush();
   bool cut_off_half_line();
+  bool cut_to(uint64_t size);
 
   std::string name_ = "standard output";
   int fd_ = -1;
-  bool ours_ = false;    ///< Opened here.
-  bool regular_ = false; ///< Can be cut.
+  bool ours_ = false;          ///< Opened here.
+  bool regular_ = false;       ///< Can be cut.
+  bool holds_newline_ = false; ///< The last one stays in the buffer, because a pipe cannot take it back.
   std::string buffer_;
   uint64_t bytes_ = 0;       ///< Taken, all in all.
   uint64_t page_begins_ = 0; ///< In the file.

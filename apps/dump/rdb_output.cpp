@@ -1,5 +1,6 @@
 #include "apps/dump/rdb_output.hpp"
 
+#include "apps/dump/marks.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "base/counted_noun.hpp"
 #include "commands/rdb/format.hpp"
@@ -130,6 +131,13 @@ void rdb_output::write(const record& x) {
     siblings_[bucket_.name].first_key = x.key;
   auto bytes = key_record(commands::rdb::code::string, x.key, x.values.front().expires_at);
   commands::rdb::append_string(bytes, x.values.front().value);
+  emit(bytes);
+}
+
+void rdb_output::write_mark(const std::string& text) {
+  std::string bytes{static_cast<char>(commands::rdb::code::aux)};
+  commands::rdb::append_string(bytes, mark_key);
+  commands::rdb::append_string(bytes, text);
   emit(bytes);
 }
 

@@ -27,6 +27,8 @@ public:
   /// a change of nodes or a sharding. @returns false for a key that is not behind the written ones.
   bool is_new(const std::string& key) const;
   void write(const record& x);
+  /// Writes an auxiliary field, which Redis passes over.
+  void write_mark(const std::string& text);
   /// Without this, the file has no end, and Redis refuses it.
   void finish();
   /// The facts that the user must know before starting a server from the file.

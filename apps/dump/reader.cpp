@@ -1,6 +1,7 @@
 #include "apps/dump/reader.hpp"
 
 #include "apps/dump/input_format.hpp"
+#include "apps/dump/marks.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/types.hpp"
 #include "commands/table.hpp"
@@ -56,7 +57,10 @@ bool record_reader::find_out_format() {
 std::optional<record_reader::entry> record_reader::next() {
   if (!find_out_format())
     return std::nullopt;
-  auto found = commands_ ? next_command() : next_line();
+  std::optional<entry> found;
+  do
+    found = commands_ ? next_command() : next_line();
+  while (found && take_mark(*found));
   // The command that could not be read may have been a part of the open collection.
   auto* wrong = found && found->number != last_of_collection_ ? std::get_if<std::string>(&found->what) : nullptr;
   if (auto lost = !found || wrong != nullptr ? collection_.break_off() : std::nullopt; lost && wrong != nullptr)
@@ -65,6 +69,44 @@ std::optional<record_reader::entry> record_reader::next() {
     found = entry{number_, "the file ends within a collection, so " + *lost, true};
   // What was cut off by an interruption or a bad disk is not the file's fault.
   return interrupted() || !error_.empty() ? std::nullopt : std::move(found);
+}
+
+bool record_reader::take_mark(const entry& x) {
+  constexpr size_t marks_max = 200, mark_bytes_max = 4096;
+  const auto* mark = std::get_if<record>(&x.what);
+  if (mark == nullptr || mark->key != mark_key || mark->values.size() != 1 ||
+      mark->values.front().expires_at != mark_expires_at)
+    return false;
+  if (const auto& text = mark->values.front().value; !text.empty() && marks_.size() < marks_max)
+    marks_.push_back(text.substr(0, mark_bytes_max));
+  return true;
+}
+
+void record_reader::read_frame_of(std::string_view line) {
+  auto space = line.substr(line.find_last_not_of(" \t\r") + 1);
+  if (space.rfind(json_frame.begin, 0) == 0) {
+    begin_frame();
+    space.remove_prefix(json_frame.begin.size());
+  }
+  is_in_frame_ = is_in_frame_ && space.rfind(json_frame.end, 0) != 0;
+}
+
+/// The parser would pass over the frame. @pre A command begins here.
+void record_reader::read_frame_of_commands() {
+  auto skips = [this](std::string_view bytes) {
+    while (rest().size() < bytes.size() && fill()) {
+    }
+    auto is_next = rest().substr(0, bytes.size()) == bytes;
+    at_ += is_next ? bytes.size() : 0;
+    return is_next;
+  };
+  for (;;)
+    if (skips(resp_frame.begin))
+      begin_frame();
+    else if (skips(resp_frame.end))
+      is_in_frame_ = false;
+    else
+      return;
 }
 
 std::optional<record_reader::entry> record_reader::next_line() {
@@ -90,6 +132,7 @@ std::optional<record_reader::entry> record_reader::next_line() {
     ++number_;
     if (too_long)
       return entry{number_, "longer than " + std::to_string(json_line_bytes_max) + " bytes"};
+    read_frame_of(line);
     auto is_unwanted = number_ <= skip_ || (skips_json_strings_ && line.find("\"commands\"") == std::string_view::npos);
     if (is_unwanted && line.substr(0, 1) == "{")
       continue;
@@ -143,8 +186,11 @@ record_reader::read_command(const std::vector<std::string_view>& words) {
 }
 
 std::optional<record_reader::entry> record_reader::next_command() {
-  while (!broken_) {
+  for (auto begins_command = true; !broken_;) {
+    if (begins_command)
+      read_frame_of_commands();
     auto parsed = parser_.next(rest());
+    begins_command = parsed.what != outcome::incomplete;
     if (parsed.what == outcome::error) { // Nobody knows where the next one begins.
       broken_ = true;
       return entry{number_ + 1, parser_.error_text() + "; nothing behind it can be read"};

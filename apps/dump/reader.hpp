@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 namespace crema::cli {
@@ -39,11 +40,19 @@ public:
   /// False if the last entry was a line of JSON.
   bool was_command() const { return commands_ || was_command_; }
   uint64_t bytes_read() const { return bytes_read_; }
+  /// The first marks (marks.hpp) of what has been read. next() does not return them.
+  const std::vector<std::string>& marks() const { return marks_; }
+  /// True if a dump has begun and not ended.
+  bool lacks_end() const { return has_lost_end_ || is_in_frame_; }
 
 private:
   bool fill();
   std::string_view rest() const { return std::string_view{buffer_}.substr(at_); }
   bool find_out_format();
+  void begin_frame() { has_lost_end_ = std::exchange(is_in_frame_, true) || has_lost_end_; }
+  void read_frame_of(std::string_view line);
+  void read_frame_of_commands();
+  bool take_mark(const entry& x);
   std::optional<entry> next_line();
   std::optional<entry> next_command();
   std::optional<std::variant<record, std::string>> read_line(std::string_view line);
@@ -64,6 +73,8 @@ private:
   uint64_t last_of_collection_ = 0; ///< The number of the last command that `collection_` has taken.
   bool skips_json_strings_ = false;
   bool was_command_ = false; ///< The last line was a command that crema knows.
+  bool is_in_frame_ = false, has_lost_end_ = false;
+  std::vector<std::string> marks_;
   std::string error_;
 };
 

@@ -9,6 +9,7 @@ import subprocess
 
 from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
 from network import Network
+from test_dump import MARK
 
 SETTLES = 30 * SLOWNESS
 LEADERLESS = [
@@ -47,7 +48,8 @@ class CoverageCase(ClusterCase):
         done = self.tool(nodes, "dump", *words, code=code)
         keys = {}
         for line in map(json.loads, done.stdout.splitlines()):
-            keys.setdefault(line["bucket"], set()).add(line["key"])
+            if line["key"] != MARK:
+                keys.setdefault(line["bucket"], set()).add(line["key"])
         return keys, done.stderr
 
     def put(self, node, db, keys):

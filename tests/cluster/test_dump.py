@@ -16,6 +16,7 @@ BUCKETS = [
     {"name": "app", "db": 3, "mode": "strong", "transactions": "bucket"},
     {"name": "feed", "db": 4, "mode": "causal"},
 ]
+MARK = "crema:dump-mark"
 ODD_KEYS = [b"\x00", b"\xff\xfe", "grün".encode(), b"with space", b'"quoted"\\', b"line\r\nend", b"k" * 1000]
 
 
@@ -58,7 +59,7 @@ class DumpCase(ClusterCase):
         self.assertEqual([i for i, value in enumerate(values) if value != str(i).encode() * size], [])
 
     def keys_in(self, lines):
-        return {json.loads(line)["key"] for line in lines.splitlines()}
+        return {json.loads(line)["key"] for line in lines.splitlines()} - {MARK}
 
     def serving(self, **options):
         """A strong bucket may need a moment to find its primaries."""
@@ -167,6 +168,41 @@ class Errors(DumpCase):
         self.assertIn("cannot open nix: No such file", told)
         self.crema(cluster, "dump", "--cursor", "5", code=2)
         self.crema(cluster, "dump", "--append", code=2)
+
+
+class Marks(DumpCase):
+    def test_load_shows_what_the_dump_may_lack(self):
+        cluster = self.cluster(buckets=[{"name": "feed", "db": 0, "mode": "causal"}], partitions=8)
+        self.fill(cluster["n1"], 10)
+        cluster["n3"].kill()
+        cluster.wait_down("n3", 20 * SLOWNESS)
+        mark = "bucket feed: the last writes of n3"
+        dumps = {form: self.crema(cluster, "dump", "--format", form)[0] for form in ("json", "resp", "rdb")}
+        for form in "json", "resp":
+            told = self.crema(cluster, "load", "-", "--quiet", given=dumps[form])[1]
+            self.assertRegex(told, f"^warning: the dump is marked: {mark}.*\n$")
+        self.assertEqual(len(cluster["n1"].ask("KEYS", "*")), 10)
+        _, port = self.redis_server()
+        subprocess.run(["redis-cli", "-p", str(port), "--pipe"], input=dumps["resp"], capture_output=True, check=True)
+        with resp.Client(port) as redis:
+            self.assertEqual(len(redis.call("KEYS", "*")), 10)
+        self.assertIn(mark.encode(), dumps["rdb"])
+        self.crema(cluster, "import", "-", "--dry-run", given=dumps["rdb"])
+
+    def test_load_notices_a_dump_that_was_cut_between_two_keys(self):
+        cluster = self.cluster(1)
+        file = cluster.directory / "dump"
+        for count in range(3):
+            for form, key_begins in ("json", b'{"bucket"'), ("resp", b"*3\r\n"):
+                self.crema(cluster, "dump", "--format", form, "--output", file)
+                whole = file.read_bytes()
+                self.assertEqual((self.crema(cluster, "dump", "--format", form)[0], file.stat().st_mode & 0o77), (whole, 0))
+                self.assertEqual(self.crema(cluster, "load", "-", "--quiet", given=whole * 2)[1], "")
+                for short in (whole[:whole.rindex(key_begins)], whole[:whole.rindex(key_begins)] + whole) if count > 1 else ():
+                    file.write_bytes(short)
+                    self.assertIn("lacks its end", self.crema(cluster, "load", file, code=1)[1])
+                    self.assertIn("warning: the dump lacks its end", self.crema(cluster, "load", "-", given=short)[1])
+            self.assertEqual(cluster["n1"].ask("SET", count, "v"), "OK")
 
 
 class Resuming(DumpCase):

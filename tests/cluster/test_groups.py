@@ -78,5 +78,5 @@ class UnevenGroups(ClusterCase):
         for options in (["--group", "a"], ["--reachable"]):
             done = subprocess.run([BINARY, "dump", "--address", f"{node.host}:{node.port}", "--quiet", *options],
                                   capture_output=True, text=True, timeout=SETTLES, check=True)
-            self.assertEqual(len(done.stdout.splitlines()), 3 * len(in_a))
+            self.assertEqual(done.stdout.count('{"bucket":'), 3 * len(in_a))
             self.assertIn(f"left out of bucket feed: {len(others)} partitions", done.stderr)
