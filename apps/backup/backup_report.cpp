@@ -17,16 +17,18 @@ using nlohmann::ordered_json;
 
 ordered_json described(const backup_point& x) {
   auto buckets = ordered_json::array();
-  std::set<std::string> lacking;
-  for (const auto& b : x.buckets) {
+  for (const auto& b : x.buckets)
     buckets.push_back({{"name", b.name()}, {"keys", b.keys}, {"full", b.whole}, {"may_lack_keys", b.may_lack_keys()}});
-    lacking.insert(b.covered.lacking.begin(), b.covered.lacking.end());
-  }
-  return {{"backup", x.number},       {"state", x.complete && !x.is_partial() ? "complete" : state_of(x)},
-          {"missing_nodes", lacking}, {"marks", marks_of(x)},
-          {"cluster", x.cluster},     {"begun_ms", x.begun_ms},
-          {"ended_ms", x.ended_ms},   {"keys", x.keys()},
-          {"bytes", x.bytes()},       {"buckets", std::move(buckets)}};
+  return {{"backup", x.number},
+          {"state", x.complete && !x.is_partial() ? "complete" : state_of(x)},
+          {"missing_nodes", lacking_nodes_of(x)},
+          {"marks", marks_of(x)},
+          {"cluster", x.cluster},
+          {"begun_ms", x.begun_ms},
+          {"ended_ms", x.ended_ms},
+          {"keys", x.keys()},
+          {"bytes", x.bytes()},
+          {"buckets", std::move(buckets)}};
 }
 
 void print_json(ordered_json tree, const failures& errors) {

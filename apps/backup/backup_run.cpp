@@ -311,20 +311,20 @@ bool backup_run::save_point() {
 
 void backup_run::save_users() {
   auto told = nodes_.ask({"ACL", "LIST"});
-  if (told && told->what == resp_reply::kind::array)
-    for (auto& user : told->elements)
-      point_.users.push_back(std::move(user.text));
-  else
+  if (!told || told->what != resp_reply::kind::array) {
     point_.users_missing = told ? without_code(told->text) : nodes_.why();
-  if (!point_.users_missing.empty())
-    (told ? point_.refused : point_.gaps)
-        .push_back("users and their rights are not in this backup: " + point_.users_missing);
+    return note_unread(fail("users and their rights are not in this backup: " + point_.users_missing).value());
+  }
+  for (auto& user : told->elements)
+    point_.users.push_back(std::move(user.text));
 }
 
 void backup_run::save_settings() {
-  for (auto& x : save_cluster_settings(nodes_, point_.settings))
-    (is_cluster_lost(x) ? point_.gaps : point_.refused).push_back(std::move(x.text));
+  for (const auto& x : save_cluster_settings(nodes_, point_.settings))
+    note_unread(x);
 }
+
+void backup_run::note_unread(const failure& x) { (is_not_allowed(x) ? point_.refused : point_.gaps).push_back(x.text); }
 
 void backup_run::stop() {
   progress_->clear();

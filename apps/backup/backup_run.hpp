@@ -73,6 +73,8 @@ private:
   bool count_keys(size_t number);
   void save_users();
   void save_settings();
+  /// What the user may not read is an exception of a complete backup. Any other cause makes it partial.
+  void note_unread(const failure& x);
   bool save_point();
   void stop();
 

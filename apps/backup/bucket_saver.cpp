@@ -67,9 +67,9 @@ bool bucket_saver::save_snapshots(const bucket_scan& survey) {
     scan.close();
   if (done)
     return finish();
-  setback_ = has_snapshot_ended(done.error())      ? setback::snapshot_ended
-             : are_snapshots_refused(done.error()) ? setback::no_snapshots
-                                                   : setback::none;
+  setback_ = has_snapshot_ended(done.error()) ? setback::snapshot_ended
+             : is_not_allowed(done.error())   ? setback::no_snapshots
+                                              : setback::none;
   return fail(done.error().text);
 }
 

@@ -159,14 +159,31 @@ std::vector<std::string> notes_of(const backup_point& x, const std::string& buck
   return notes;
 }
 
-std::string state_of(const backup_point& x) {
-  if (!x.complete || x.is_partial())
-    return x.complete ? "partial" : "interrupted";
+std::set<std::string> lacking_nodes_of(const backup_point& x) {
   std::set<std::string> lacking;
   for (const auto& b : x.buckets)
     lacking.insert(b.covered.lacking.begin(), b.covered.lacking.end());
-  return lacking.empty() ? "complete"
-                         : "complete except for the last writes of " + joined({lacking.begin(), lacking.end()});
+  return lacking;
+}
+
+std::string exceptions_of(const backup_point& x) {
+  std::vector<std::string> all;
+  if (auto lacking = lacking_nodes_of(x); !lacking.empty())
+    all.push_back("the last writes of " + joined({lacking.begin(), lacking.end()}));
+  if (std::any_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return !b.covered.drift.empty(); }))
+    all.emplace_back("values that moved");
+  if (!x.users_missing.empty())
+    all.emplace_back("users");
+  if (x.refused.size() > (x.users_missing.empty() ? 0 : 1))
+    all.emplace_back("settings");
+  return joined(all, " and ");
+}
+
+std::string state_of(const backup_point& x) {
+  if (!x.complete || x.is_partial())
+    return x.complete ? "partial" : "interrupted";
+  auto exceptions = exceptions_of(x);
+  return exceptions.empty() ? "complete" : "complete except for " + exceptions;
 }
 
 std::string to_text(const backup_point& x) {

@@ -77,6 +77,10 @@ std::vector<std::string> marks_of(const backup_point& x, const std::string& buck
 std::vector<std::string> warnings_of(const backup_point& x, const std::string& bucket = "");
 /// The buckets that were not chosen, and the members without which every write quorum was met.
 std::vector<std::string> notes_of(const backup_point& x, const std::string& bucket = "");
+/// The members whose last writes may be missing.
+std::set<std::string> lacking_nodes_of(const backup_point& x);
+/// What a backup that is not partial may lack, such as "the last writes of n3 and users". Empty: nothing.
+std::string exceptions_of(const backup_point& x);
 /// "complete", "complete except for the last writes of n3", "partial" or "interrupted".
 std::string state_of(const backup_point& x);
 

@@ -167,7 +167,7 @@ private:
       return true;
     if (interrupted() || !out_.error().empty())
       return false;
-    if (are_snapshots_refused(done.error()) || o_.reachable)
+    if (is_not_allowed(done.error()) || o_.reachable)
       covered_.drift = done.error().text;
     else
       covered_.add_gap(done.error().text);

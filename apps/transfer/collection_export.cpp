@@ -57,6 +57,11 @@ result<open_snapshot> open_partition_of(pipeline& nodes, const std::string& buck
 
 bool is_cluster_lost(const failure& x) { return x.why == errc::shutting_down; }
 
+bool is_not_allowed(const failure& x) {
+  auto has = [&x](const char* words) { return x.text.find(words) != std::string::npos; };
+  return has("NOPERM") || has("unknown command") || has("unknown subcommand") || has("rename-command");
+}
+
 bool has_snapshot_ended(const failure& x) {
   return x.text.rfind("NOSNAPSHOT", 0) == 0 || x.text.rfind("TRYAGAIN", 0) == 0;
 }

@@ -24,6 +24,8 @@ result<open_snapshot> open_only_partition(pipeline& nodes);
 result<open_snapshot> open_partition_of(pipeline& nodes, const std::string& bucket, const std::string& key);
 /// True if ask_for_snapshot() has failed because no node answers, or because of an interrupt.
 bool is_cluster_lost(const failure& x);
+/// True if the user may not run the command, or the node lacks it. Another run would fail too.
+bool is_not_allowed(const failure& x);
 /// True for a failure after which a new snapshot may succeed.
 bool has_snapshot_ended(const failure& x);
 

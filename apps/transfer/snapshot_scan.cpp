@@ -12,10 +12,6 @@ constexpr const char* unreadable_snapshot = "the reply to KV.SNAPSHOT cannot be 
 
 } // namespace
 
-bool are_snapshots_refused(const failure& x) {
-  return x.text.rfind("NOPERM", 0) == 0 || x.text.find("unknown command") != std::string::npos;
-}
-
 /// A scan for a prefix that hardly any key has visits each partition once.
 result<bucket_scan> survey_partitions(pipeline& nodes, const bucket_facts& bucket, scan_scope scope) {
   scope.match = "crema:survey:*";

@@ -21,8 +21,6 @@ namespace crema::cli {
 constexpr int snapshot_tries_max = 5;
 constexpr std::chrono::milliseconds snapshot_pause{400};
 
-/// True if the user may not take snapshots, or the node is too old for them.
-bool are_snapshots_refused(const failure& x);
 /// Finds the partitions that are outside the scope or cannot be read now. The result has them as left_out() and gaps().
 result<bucket_scan> survey_partitions(pipeline& nodes, const bucket_facts& bucket, scan_scope scope = {});
 

@@ -335,6 +335,12 @@ class Files(CoverageCase):
         self.assertEqual([x["backup"] for x in self.listed(self.node)], [2, 4])
         self.assertEqual(self.restored(self.node, "carts", "--at", 2), named("a") | named("b"))
 
+    def test_what_the_user_may_not_read_is_an_exception(self):
+        self.assertEqual(self.node.ask("ACL", "SETUSER", "saver", "on", ">secret", "~*", "+@all", "-acl", "-config"), "OK")
+        self.backup([self.node], environment={"CREMA_USER": "saver", "CREMA_PASSWORD": "secret"})
+        self.assertIn("complete except for users and settings", self.tool([self.node], "backup", "saved", "--list").stdout)
+        self.assertIn("users and their rights are not in this backup", self.tool([self.node], "restore", "saved").stderr)
+
     def test_a_rule_that_is_not_utf8_comes_back(self):
         self.assertEqual(self.node.ask("ACL", "SETUSER", "app", "on", ">secret", b"~\xac\xed*", "+@read"), "OK")
         rules = self.node.ask("ACL", "LIST")
