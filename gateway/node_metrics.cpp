@@ -113,12 +113,14 @@ void add_incident_metrics(const nlohmann::json& status, std::vector<MetricFamily
     all.insert(all.end(), {damaged, repairs, restarts});
 }
 
-/// The two flags exist without a backup too, so that alerts need no special case.
+/// The flags exist without a backup too, so that alerts need no special case.
 void add_backup_metrics(const nlohmann::json& status, std::vector<MetricFamily>& all) {
   const auto& backup = config::field_in(status, "backup");
   auto flag = [&backup](const char* name) { return config::field_in(backup, name) == true ? 1 : 0; };
   all.push_back(gauge_of("crema_backup_late", "1 if the last complete backup is older than expected", flag("late")));
   all.push_back(gauge_of("crema_backup_failed", "1 if the last backup has failed or is partial", flag("failed")));
+  all.push_back(gauge_of("crema_backup_excepted", "1 if the last backup is complete with an exception",
+                         backup.contains("except") ? 1 : 0));
   if (backup.contains("age_ms"))
     all.push_back(gauge_of("crema_backup_age_seconds", "The time since the last complete backup",
                            static_cast<double>(config::number_in(backup, "age_ms")) / 1000));

@@ -40,11 +40,7 @@ int make_backup(const backup_options& options) {
       std::cerr << "--late-after has no effect, because the cluster's status shows only runs that have all buckets\n";
     return code;
   }
-  report_outcome(options.nodes,
-                 !summary.point.complete      ? backup_outcome::failed
-                 : summary.point.is_partial() ? backup_outcome::partial
-                                              : backup_outcome::complete,
-                 options.late_after_s);
+  report_outcome(options.nodes, summary.point, options.late_after_s);
   return code;
 }
 

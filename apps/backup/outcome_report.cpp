@@ -21,13 +21,15 @@ void add_late_after_option(CLI::App& command, std::optional<uint64_t>& late_afte
       ->type_name("TIME");
 }
 
-void report_outcome(const std::vector<address>& nodes, backup_outcome outcome, std::optional<uint64_t> late_after_s) {
+void report_outcome(const std::vector<address>& nodes, const backup_point& x, std::optional<uint64_t> late_after_s) {
   std::vector<std::string> words{"KV.EVENTS", "BACKUP",
-                                 outcome == backup_outcome::complete  ? "complete"
-                                 : outcome == backup_outcome::partial ? "partial"
-                                                                      : "failed"};
+                                 !x.complete      ? "failed"
+                                 : x.is_partial() ? "partial"
+                                                  : "complete"};
   if (late_after_s)
     words.push_back(std::to_string(*late_after_s));
+  if (auto except = exceptions_of(x); x.complete && !x.is_partial() && !except.empty())
+    words.insert(words.end(), {"EXCEPT", except});
   std::string why;
   node_search search{nodes, call_timeout};
   while (auto node = search.next({"KV.STATUS"})) {
@@ -47,7 +49,7 @@ void report_outcome(const std::vector<address>& nodes, backup_outcome outcome, s
         search.also({m.where});
   }
   // A run that has failed for lack of a node has said so already.
-  if (why.empty() && outcome != backup_outcome::failed)
+  if (why.empty() && x.complete)
     why = search.why();
   if (!why.empty())
     std::cerr << "the cluster's status does not show this run: " << harmless(why) << "\n";

@@ -11,7 +11,8 @@ void show_backup(nlohmann::json& status) {
     return;
   auto duration = [&backup](const char* name) { return format_duration(number_in(backup, name)); };
   auto outcome = text_in(backup, "outcome");
-  auto line = outcome + ", " + duration("outcome_age_ms") + " ago";
+  auto except = text_in(backup, "except");
+  auto line = outcome + (except.empty() ? "" : " except for " + except) + ", " + duration("outcome_age_ms") + " ago";
   if (outcome != "complete")
     line += backup.contains("age_ms") ? "; the last complete one is " + duration("age_ms") + " old"
                                       : "; none has been complete";

@@ -15,7 +15,7 @@ backup_record backup_record::from_json(const nlohmann::json& tree) {
   auto run_in = [&tree](const char* name) {
     const auto& x = config::field_in(tree, name);
     run found{config::number_in(x, "order"), config::number_in(x, "time_ms"), config::text_in(x, "outcome"),
-              config::number_in(x, "late_after_ms")};
+              config::number_in(x, "late_after_ms"), config::text_in(x, "except")};
     return is_outcome(found.outcome) ? found : run{};
   };
   backup_record record;
@@ -28,19 +28,23 @@ nlohmann::json backup_record::to_json() const {
   nlohmann::json tree;
   for (auto [name, x] : {std::pair{"last", &last_}, std::pair{"last_complete", &last_complete_}})
     if (x->order != 0)
-      tree[name] = {
-          {"order", x->order}, {"time_ms", x->time_ms}, {"outcome", x->outcome}, {"late_after_ms", x->late_after_ms}};
+      tree[name] = {{"order", x->order},
+                    {"time_ms", x->time_ms},
+                    {"outcome", x->outcome},
+                    {"late_after_ms", x->late_after_ms},
+                    {"except", x->except}};
   return tree;
 }
 
-void backup_record::add(std::string outcome, std::optional<uint64_t> late_after_ms, uint64_t now_ms) {
-  last_ = {std::max(now_ms, last_.order + 1), now_ms, std::move(outcome), late_after_ms.value_or(last_.late_after_ms)};
+void backup_record::add(report x, uint64_t now_ms) {
+  last_ = {std::max(now_ms, last_.order + 1), now_ms, std::move(x.outcome),
+           x.late_after_ms.value_or(last_.late_after_ms), std::move(x.except)};
   if (last_.outcome == "complete")
     last_complete_ = last_;
 }
 
 bool backup_record::merge(const backup_record& other) {
-  auto rank = [](const run& x) { return std::tie(x.order, x.time_ms, x.outcome, x.late_after_ms); };
+  auto rank = [](const run& x) { return std::tie(x.order, x.time_ms, x.outcome, x.late_after_ms, x.except); };
   auto has_changed = false;
   for (auto field : {&backup_record::last_, &backup_record::last_complete_})
     if (rank(other.*field) > rank(this->*field)) {
@@ -61,6 +65,8 @@ nlohmann::json backup_record::status(uint64_t now_ms) const {
       {"failed", has_failed},
       {"late_after_ms", last_.late_after_ms},
       {"late", has_complete && last_.late_after_ms != 0 && age_of(last_complete_) > last_.late_after_ms}};
+  if (!last_.except.empty())
+    tree["except"] = last_.except;
   if (has_complete)
     tree["age_ms"] = age_of(last_complete_);
   return tree;

@@ -21,8 +21,12 @@ public:
   static backup_record from_json(const nlohmann::json& tree);
 
   bool empty() const { return last_.order == 0; }
-  /// @param late_after_ms 0: never. Nothing: as before. @pre is_outcome(outcome)
-  void add(std::string outcome, std::optional<uint64_t> late_after_ms, uint64_t now_ms);
+  struct report {
+    std::string outcome;                   ///< @pre is_outcome(outcome)
+    std::string except;                    ///< What a complete backup may lack, in words.
+    std::optional<uint64_t> late_after_ms; ///< 0: never. Nothing: as before.
+  };
+  void add(report x, uint64_t now_ms);
   /// @returns true if this record has changed.
   bool merge(const backup_record& other);
 
@@ -37,6 +41,7 @@ private:
     uint64_t time_ms = 0; ///< Since 1970.
     std::string outcome;
     uint64_t late_after_ms = usual_late_after_ms;
+    std::string except{};
   };
 
   run last_, last_complete_;

@@ -41,12 +41,13 @@ void event_log::record(protocol::event x) {
     listener_();
 }
 
-void event_log::record_backup(const std::string& outcome, std::optional<uint64_t> late_after_ms,
-                              const std::string& user, const std::string& address) {
-  auto x = protocol::printable({{}, outcome, user, address});
-  log_->info("backup {}, reported by the user {} at {}", x.text, x.user, x.address);
+void event_log::record_backup(backup_record::report report, const std::string& user, const std::string& address) {
+  auto x = protocol::printable({{}, report.except, user, address});
+  report.except = x.text;
+  log_->info("backup {}{}{}, reported by the user {} at {}", report.outcome, x.text.empty() ? "" : " except for ",
+             x.text, x.user, x.address);
   std::lock_guard lock{mutex_};
-  backup_.add(outcome, late_after_ms, wall_us_() / 1000);
+  backup_.add(std::move(report), wall_us_() / 1000);
   is_backup_unshared_ = true;
   if (listener_)
     listener_();

@@ -23,9 +23,8 @@ public:
 
   /// Logs and keeps an event of this node, with the current time.
   void record(protocol::event x);
-  /// Logs and keeps the outcome of a backup. The parameters are those of backup_record::add().
-  void record_backup(const std::string& outcome, std::optional<uint64_t> late_after_ms, const std::string& user,
-                     const std::string& address);
+  /// Logs and keeps the outcome of a backup.
+  void record_backup(backup_record::report report, const std::string& user, const std::string& address);
   /// Adds the field `backup` to the JSON of a node's status, if a backup has been reported.
   std::string with_backup(std::string status) const;
   /// Merges the json() of a peer or of an earlier run.

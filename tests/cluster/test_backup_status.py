@@ -28,7 +28,7 @@ class LastBackup(BackupCase):
         cluster = self.cluster()
         n1, n2, n3 = cluster
         self.assertNotIn("backup", n1.status())
-        self.assertEqual(metrics(n1), {"late": 0, "failed": 0})
+        self.assertEqual(metrics(n1), {"late": 0, "failed": 0, "excepted": 0})
         self.crema(cluster, "backup", cluster.file, code=1)
         self.wait_for(cluster, outcome="failed", failed=False, late=False)  # The cluster has never had a backup.
 
@@ -60,6 +60,19 @@ class LastBackup(BackupCase):
         self.wait_for(cluster, outcome="complete", failed=False, late=False)
         self.crema(cluster, "backup", "backups")
         self.wait_for(cluster, late_after_ms=8 * 86400 * 1000)
+
+    def test_an_exception_is_shown_until_a_backup_has_none(self):
+        cluster = self.cluster(buckets=[{"name": "feed", "db": 0, "mode": "causal"}], partitions=8)
+        n1, n2, n3 = cluster
+        n3.kill()
+        cluster.wait_down("n3", SOON)
+        self.crema(cluster, "backup", "backups", "--late-after", "8d")
+        self.wait_for([n1, n2], outcome="complete", failed=False, **{"except": "the last writes of n3"})
+        self.assertRegex(n2.ctl("status").stdout, r"\nbackup +complete except for the last writes of n3, \d+ m?s ago\n")
+        self.assertEqual(metrics(n2)["excepted"], 1)
+        self.assert_error(n2.ask("KV.EVENTS", "BACKUP", "failed", "EXCEPT", "x"), "ERR", "COMPLETE")
+        self.assertEqual(n2.ask("KV.EVENTS", "BACKUP", "complete"), "OK")
+        self.assertEqual(metrics(n2)["excepted"], 0)
 
     def test_a_run_that_leaves_out_buckets_clears_no_warning(self):
         cluster = self.cluster(1)

@@ -90,9 +90,9 @@ class Page(ClusterCase):
 
     def test_shows_the_last_backup(self):
         node = self.cluster(1)["n1"]
-        node.ask("KV.EVENTS", "BACKUP", "complete")
+        node.ask("KV.EVENTS", "BACKUP", "complete", "EXCEPT", "users")
         page = self.open(node)
-        page.wait_text("#findings", "The last backup was complete")
+        page.wait_text("#findings", "The last backup was complete except for users")
         self.assertIn("All is well", page.text("#verdict"))
         node.ask("KV.EVENTS", "BACKUP", "failed", 1)
         page.wait_text("#findings", "The next one is late")
