@@ -121,8 +121,9 @@ int report_backups(const backup_options& options) {
   for (const auto& [number, what] : backups.damaged())
     errors.add(what);
   for (const auto& [number, what] : backups.damaged())
-    std::cerr << fmt::format("--keep never removes backup {}: put its backup.json back from a copy, or delete {}\n",
-                             number, backups.target().path_of(folder_of(number)));
+    std::cerr << fmt::format(
+        "backup {} stays until --keep passes it: put its backup.json back from a copy, or delete {}\n", number,
+        backups.target().path_of(folder_of(number)));
   damage_check check{backups, options.quiet};
   for (size_t i = 0; is_open && i < backups.points().size(); ++i) {
     const auto& x = backups.points()[i];

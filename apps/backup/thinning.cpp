@@ -11,10 +11,14 @@ namespace crema::cli {
 namespace {
 
 /// To remove one takes as long as to remove some, because all data are written anew.
-bool has_many_more(const std::vector<backup_point>& points, uint32_t count) {
-  return std::count_if(points.begin(), points.end(), [](const auto& x) { return x.complete; }) >
-         int64_t{count} + count / 4;
+bool has_many_more(const archive& backups, uint32_t count) {
+  const auto& points = backups.points();
+  auto ended = std::count_if(points.begin(), points.end(), [](const auto& x) { return x.complete; });
+  return static_cast<uint64_t>(ended) + backups.damaged().size() > uint64_t{count} + count / 4;
 }
+
+/// True for the finding of a file that may be sound.
+bool may_be_sound(const std::string& finding) { return finding.find("cannot be read") != std::string::npos; }
 
 /// The newest backup that can be restored and for which `is_wanted` holds; null if there is none. Fails if a file
 /// cannot be checked, because it may be the only sound one.
@@ -28,8 +32,7 @@ result<const backup_point*> newest_intact(const archive& backups, damage_check& 
       return &*x;
     if (interrupted())
       return fail("interrupted");
-    if (std::all_of(damages.begin(), damages.end(),
-                    [](const auto& what) { return what.find("cannot be read") != std::string::npos; }))
+    if (std::all_of(damages.begin(), damages.end(), may_be_sound))
       return fail(damages.front());
   }
   return nullptr;
@@ -112,7 +115,7 @@ result<backup_point> detach(archive& backups, const backup_point& point) {
 result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count) {
   pruning done;
   const auto& points = backups.points();
-  if (!has_many_more(points, count))
+  if (!has_many_more(backups, count))
     return done;
   const backup_point* oldest = nullptr;
   for (uint32_t i = 0; i < count; ++i) {
@@ -131,6 +134,10 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
     } else if (x->number < oldest->number) {
       going.push_back(x->number);
     }
+  for (const auto& [number, finding] : backups.damaged())
+    if (number < oldest->number && !may_be_sound(finding))
+      going.push_back(number);
+  std::sort(going.rbegin(), going.rend());
   std::vector<backup_point> detached;
   for (size_t i = 0; i < staying.size() && !going.empty() && staying[i]->number > going.back(); ++i) {
     CREMA_TRY(detached.emplace_back(), detach(backups, *staying[i]));

@@ -349,12 +349,14 @@ class Files(CoverageCase):
         self.tool([self.node], "restore", "saved")
         self.assertEqual(self.node.ask("ACL", "LIST"), rules)
 
-    def test_a_damaged_manifest_is_named_with_the_way_out(self):
-        self.backup([self.node])
-        self.damage("0001/backup.json")
-        self.backup([self.node], "--keep", 1)
-        self.assertIn("or delete saved/0001", self.tool([self.node], "backup", "saved", "--list", code=1).stderr)
-        shutil.rmtree(self.saved / "0001")
+    def test_a_damaged_manifest_is_named_and_pruned_in_its_turn(self):
+        for _ in range(2):
+            self.backup([self.node])
+        self.damage("0002/backup.json")
+        self.backup([self.node], "--keep", 2)
+        self.assertIn("or delete saved/0002", self.tool([self.node], "backup", "saved", "--list", code=1).stderr)
+        self.backup([self.node], "--keep", 2)
+        self.assertEqual(sorted(x.name for x in self.saved.iterdir()), ["0003", "0004"])
         self.tool([self.node], "backup", "saved", "--check")
 
     def test_a_node_that_fails_at_the_first_question_is_passed_over(self):
