@@ -187,7 +187,7 @@ class Marks(DumpCase):
         with resp.Client(port) as redis:
             self.assertEqual(len(redis.call("KEYS", "*")), 10)
         self.assertIn(mark.encode(), dumps["rdb"])
-        self.crema(cluster, "import", "-", "--dry-run", given=dumps["rdb"])
+        self.crema(cluster, "import", "-", "--flush", given=dumps["rdb"])
 
     def test_load_notices_a_dump_that_was_cut_between_two_keys(self):
         cluster = self.cluster(1)
