@@ -57,8 +57,7 @@ result<void> add_copies_of(const archive& backups, damage_check& check, const st
 result<std::vector<const backup_point*>> last_whole_ones(const archive& backups, damage_check& check) {
   std::vector<const backup_point*> found;
   CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [](const backup_point& x) {
-              return x.gaps.empty() && x.left_out.empty() &&
-                     std::none_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return b.may_lack_keys(); });
+              return !x.is_partial() && x.left_out.empty() && exceptions_of(x).empty();
             }));
   auto names = backups.points().back().left_out;
   for (const auto& b : backups.points().back().buckets)

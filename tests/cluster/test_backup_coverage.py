@@ -340,6 +340,9 @@ class Files(CoverageCase):
         self.backup([self.node], environment={"CREMA_USER": "saver", "CREMA_PASSWORD": "secret"})
         self.assertIn("complete except for users and settings", self.tool([self.node], "backup", "saved", "--list").stdout)
         self.assertIn("users and their rights are not in this backup", self.tool([self.node], "restore", "saved").stderr)
+        self.backup([self.node])
+        self.backup([self.node], "--keep", 1, environment={"CREMA_USER": "saver", "CREMA_PASSWORD": "secret"})
+        self.assertEqual([x["backup"] for x in self.listed(self.node)], [2, 3], "the last backup with the users stays")
 
     def test_a_rule_that_is_not_utf8_comes_back(self):
         self.assertEqual(self.node.ask("ACL", "SETUSER", "app", "on", ">secret", b"~\xac\xed*", "+@read"), "OK")
