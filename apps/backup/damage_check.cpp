@@ -33,7 +33,7 @@ std::vector<std::string> damage_check::of(const backup_point& point, const std::
   for (const auto* file : files) {
     if (interrupted())
       return {"interrupted"};
-    const auto& why = known_[file->name] = damage_of(archive_.target(), *file, true);
+    const auto& why = known_[file->name] = damage_of(archive_.target(), *file);
     if (!why.empty())
       wrong.insert(file->name + " " + why);
     done += file->bytes;

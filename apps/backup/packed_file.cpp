@@ -35,7 +35,7 @@ std::string sha256_of(std::string_view bytes) {
   return end_of_digest(digest.get());
 }
 
-std::string damage_of(backup_target& target, const file_facts& file, bool thorough) {
+std::string damage_of(backup_target& target, const file_facts& file) {
   auto unreadable = [](const failure& x) { return "cannot be read: " + x.text; };
   auto size = target.size_of(file.name);
   if (!size)
@@ -44,8 +44,6 @@ std::string damage_of(backup_target& target, const file_facts& file, bool thorou
     return "is missing";
   if (**size != file.bytes)
     return "is damaged: it has " + std::to_string(**size) + " bytes, and had " + std::to_string(file.bytes);
-  if (!thorough)
-    return "";
   auto source = target.open(file.name);
   if (!source)
     return unreadable(source.error());

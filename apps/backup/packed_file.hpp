@@ -22,8 +22,8 @@ struct file_facts {
   std::string sha256;
 };
 
-/// "is missing", "is damaged"; empty: it is whole. @param thorough compares the checksum as well, not only the size.
-std::string damage_of(backup_target& target, const file_facts& file, bool thorough);
+/// Reads the whole file. @returns "is missing", "is damaged" or "cannot be read: ..."; empty: it is whole.
+std::string damage_of(backup_target& target, const file_facts& file);
 
 std::string sha256_of(std::string_view bytes);
 
