@@ -3,6 +3,7 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/events_command.hpp"
+#include "apps/ctl/member_task.hpp"
 #include "apps/ctl/status_backup.hpp"
 #include "apps/ctl/status_brief.hpp"
 #include "apps/ctl/status_table.hpp"
@@ -139,44 +140,6 @@ int hints(const ctl_options& options) {
   return code;
 }
 
-/// One member's part of a sync point or a repair: a connection to the member, and the state that it reported last.
-class member_task {
-public:
-  /// Connects, and sends the first command.
-  member_task(const member& m, const std::vector<std::string>& words) : name_(m.name) {
-    if (client_.connect(m.where))
-      update(words);
-    else
-      error_ = client_.error();
-  }
-
-  /// @returns false, and error() says why, if the member cannot be asked or refuses.
-  bool update(const std::vector<std::string>& words) {
-    auto told = ask(client_, words, error_);
-    if (told && told->tree.contains("error"))
-      error_ = text_in(told->tree, "error");
-    if (!told || !error_.empty())
-      return false;
-    state_ = std::move(told->tree);
-    return true;
-  }
-  void fail(std::string why) { error_ = std::move(why); }
-
-  const std::string& name() const { return name_; }
-  const std::string& error() const { return error_; }
-  const nlohmann::json& state() const { return state_; }
-  std::string text(const char* field) const { return text_in(state_, field); }
-  uint64_t number(const char* field) const { return number_in(state_, field); }
-
-private:
-  std::string name_, error_;
-  resp_client client_{call_timeout};
-  nlohmann::json state_ = nlohmann::json::object();
-};
-using member_tasks = std::vector<member_task>;
-
-bool is_syncing(const member_task& m) { return m.text("reached") != "true"; }
-
 std::string lacking(const member_tasks& members) {
   std::string text;
   for (const auto& m : members)
@@ -191,7 +154,6 @@ std::string lacking(const member_tasks& members) {
 
 /// Waits until everything that was written before is on the disks of all its owners.
 int sync_point(const ctl_options& options) {
-  constexpr std::chrono::milliseconds between{200};
   auto begun = std::chrono::steady_clock::now();
   std::string why;
   auto first = status_of(options.where, why);
@@ -206,16 +168,16 @@ int sync_point(const ctl_options& options) {
     }
   auto waits = [&] { return std::any_of(members.begin(), members.end(), is_syncing); };
   auto shown = begun;
-  while (waits() && std::chrono::steady_clock::now() - begun < std::chrono::seconds{options.timeout_s}) {
-    std::this_thread::sleep_for(between);
-    for (auto& m : members)
-      if (is_syncing(m) && !m.update({"KV.SYNCPOINT", m.text("id")}))
-        return failed(fmt::format("{}: {}", m.name(), m.error()));
-    if (auto now = std::chrono::steady_clock::now(); !options.json && now - shown > std::chrono::seconds{2}) {
+  const auto* lost = await_sync_points(members, [&] {
+    auto now = std::chrono::steady_clock::now();
+    if (!options.json && now - shown > std::chrono::seconds{2}) {
       shown = now;
       std::cerr << lacking(members);
     }
-  }
+    return now - begun < std::chrono::seconds{options.timeout_s};
+  });
+  if (lost != nullptr)
+    return failed(fmt::format("{}: {}", lost->name(), lost->error()));
   auto reached = !waits() && unknown.empty();
   auto seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - begun).count();
   if (options.json) {

@@ -1,6 +1,6 @@
 #include "apps/transfer/cluster_reach.hpp"
 
-#include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/member_task.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/text.hpp"
 
@@ -35,19 +35,16 @@ std::string reach_sync_point(const nlohmann::json& status, std::chrono::millisec
   if (auto down = members_down(status); !down.empty())
     return joined(down) + " cannot be reached";
   auto end = std::chrono::steady_clock::now() + patience;
-  for (const auto& m : members_in(status)) {
-    std::string why;
-    auto told = ask_at({m.where}, {"KV.SYNCPOINT"}, why);
-    for (; told && text_in(told->tree, "reached") == "false";
-         told = ask_at({m.where}, {"KV.SYNCPOINT", text_in(told->tree, "id")}, why)) {
-      if (interrupted() || std::chrono::steady_clock::now() > end)
-        return "some owners lack writes of " + m.name;
-      std::this_thread::sleep_for(between_polls);
-    }
-    if (!told || told->tree.contains("error"))
-      return m.name + " makes no sync point: " + (told ? text_in(told->tree, "error") : why);
-  }
-  return "";
+  auto refusal_of = [](const member_task& m) { return m.name() + " makes no sync point: " + m.error(); };
+  member_tasks members;
+  for (const auto& m : members_in(status))
+    if (!members.emplace_back(m, std::vector<std::string>{"KV.SYNCPOINT"}).error().empty())
+      return refusal_of(members.back());
+  if (const auto* lost =
+          await_sync_points(members, [end] { return !interrupted() && std::chrono::steady_clock::now() < end; }))
+    return refusal_of(*lost);
+  auto late = std::find_if(members.begin(), members.end(), is_syncing);
+  return late != members.end() ? "some owners lack writes of " + late->name() : "";
 }
 
 } // namespace
