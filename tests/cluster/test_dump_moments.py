@@ -1,7 +1,9 @@
 """A backup or dump of a strong bucket has each value once, although clients move values while it runs."""
 
 import json
+import select
 import signal
+import subprocess
 
 from harness import SLOWNESS, wait_until
 from test_backup import BackupCase
@@ -23,7 +25,8 @@ class Moves(BackupCase):
     def move_all(self, node):
         """The new names sort before the old ones, and most are in other partitions."""
         moves = [("RENAME", f"key:{i}", f"a:{i}") for i in range(0, COUNT, 4)]
-        moves += [("LMOVE", "list:a", f"a:list{i}", "LEFT", "LEFT") for i in range(10)] + [("SMOVE", "set:a", f"a:set{i}", i) for i in range(10)]
+        moves += [("LMOVE", "list:a", f"a:list{i}", "LEFT", "LEFT") for i in range(10)]
+        moves += [("SMOVE", "set:a", f"a:set{i}", i) for i in range(10)]
         with node.client(timeout=60 * SLOWNESS) as client:
             wait_until(lambda: client.call("DBSIZE") == COUNT + 2, 30 * SLOWNESS, "the bucket serves")
             self.assertEqual([x for x in client.pipeline(moves) if isinstance(x, Exception)], [])
@@ -86,6 +89,25 @@ class Moves(BackupCase):
             self.assertEqual("read again" in told, has_moves, told)
             self.assertEqual(len((cluster.directory / name).read_bytes().splitlines()) == COUNT + 2, not has_moves)
             self.check_has_all(cluster, node, "load", name, once=not has_moves)
+
+    def test_a_pipe_gets_the_bucket_again_unless_it_is_an_rdb(self):
+        cluster = self.filled(APP)
+        node, dumps = cluster["n1"], {}
+        for form in "json", "rdb":
+            words = self.words(cluster, "dump", "--format", form, "--rate", 500)
+            dumps[form] = self.enterContext(subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+            self.addCleanup(dumps[form].kill)
+            self.assertTrue(select.select([dumps[form].stdout], [], [], 30 * SLOWNESS)[0])
+            dumps[form].send_signal(signal.SIGSTOP)
+        self.move_all(node)
+        for _ in range(8):  # These end all earlier snapshots.
+            self.assertIsInstance(node.ask("KV.SNAPSHOT", 0, "OPEN"), bytes)
+        for form, code, mark in ("rdb", 1, b"an RDB in a pipe cannot begin again"), ("json", 0, b"may also have keys that were removed"):
+            dumps[form].send_signal(signal.SIGCONT)
+            output, told = dumps[form].communicate(timeout=100 * SLOWNESS)
+            self.assertEqual((dumps[form].returncode, mark in told, mark in output), (code, True, True), told)
+        (cluster.directory / "piped").write_bytes(output)
+        self.check_has_all(cluster, node, "load", "piped", once=False)
 
     def test_a_run_without_snapshots_says_so(self):
         cluster = self.cluster(1, buckets=[APP])
