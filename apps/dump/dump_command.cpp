@@ -3,13 +3,12 @@
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/status_table.hpp"
-#include "apps/dump/collection_commands.hpp"
 #include "apps/dump/collection_dumper.hpp"
-#include "apps/dump/marks.hpp"
 #include "apps/dump/output.hpp"
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
 #include "apps/dump/snapshot_dumper.hpp"
+#include "apps/dump/text_output.hpp"
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/collection_scan.hpp"
@@ -20,7 +19,6 @@
 #include "apps/transfer/progress.hpp"
 #include "base/counted_noun.hpp"
 #include "config/json_reader.hpp"
-#include "gateway/dispatch/dump_guard.hpp"
 #include "protocol/partition_ranges.hpp"
 
 #include <CLI/CLI.hpp>
@@ -51,8 +49,6 @@ struct dump_options : transfer_options {
 };
 
 class dump_run final : snapshot_dumper::sink {
-  static constexpr uint64_t guarded_bytes_max = 1 << 20; ///< Redis holds a transaction in memory.
-
 public:
   explicit dump_run(const dump_options& o) : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate) {}
 
@@ -69,11 +65,14 @@ public:
     progress_ = std::make_unique<progress>(o_.quiet || on_terminal, estimate());
     if (o_.is_rdb())
       begin_rdb();
-    if (o_.format == "resp" && o_.cursor.empty())
-      out_.write(resp_frame.begin);
+    else
+      text_.emplace(out_, o_.format == "json" ? text_output::format::json : text_output::format::resp,
+                    !o_.cursor.empty());
     auto whole = std::all_of(buckets_.begin(), buckets_.end(), [this](const auto& b) { return dump_bucket(b); });
-    if (whole)
-      write_end();
+    if (whole) {
+      write_marks();
+      rdb_ ? rdb_->finish() : text_->finish();
+    }
     if (!whole || !out_.finish())
       return stop();
     progress_->end("dumped", keys_, out_.bytes());
@@ -139,12 +138,8 @@ private:
       rdb_->begin_bucket(bucket);
     if (!nodes_.select(bucket.name))
       return false;
-    if (o_.format == "resp" && o_.bucket.empty() && bucket.db == 0) {
-      std::string select;
-      append_command(select, {"SELECT", "0"});
-      if (!out_.write(select))
-        return false;
-    }
+    if (text_ && o_.bucket.empty())
+      text_->select(bucket.db);
     bucket_begins_ = {out_.bytes(), keys_, cursor_ != "0"};
     covered_ = {};
     auto whole = bucket.strong ? dump_strong() : dump_key_by_key();
@@ -190,7 +185,8 @@ private:
   void begin_bucket_again() override {
     progress_->clear();
     std::cerr << "bucket " << bucket_.name << " is read again: its snapshot has ended, and dumped keys have changed\n";
-    end_guard();
+    if (text_)
+      text_->end_page();
     auto is_withdrawn = out_.rewind_to(bucket_begins_.bytes) && !bucket_begins_.is_resumed;
     if (rdb_ && !is_withdrawn) {
       covered_.add_gap("its snapshot has ended, and an RDB in a pipe cannot begin again (allowed: --output)");
@@ -205,7 +201,9 @@ private:
   }
 
   bool end_page(const std::string& cursor) override {
-    if (!end_guard() || !out_.end_page())
+    if (text_)
+      text_->end_page();
+    if (!out_.error().empty() || !out_.end_page())
       return false;
     keys_kept_ = keys_;
     cursor_ = cursor;
@@ -265,38 +263,7 @@ private:
   void write_marks() {
     for (const auto& lines : {o_.reachable ? left_out_ : coverage_.gaps(), warnings(), failures_.shown()})
       for (const auto& line : lines)
-        write_mark(line);
-  }
-
-  void write_mark(const std::string& text) {
-    record x{{}, std::string{mark_key}, {{text, 0, mark_expires_at}}};
-    std::string bytes;
-    if (rdb_)
-      rdb_->write_mark(text);
-    else if (o_.format == "json")
-      bytes = line_of(x);
-    else
-      append_command(bytes, set_command(x, x.values.front()));
-    out_.write(bytes); // finish() reports an error.
-  }
-
-  void write_end() {
-    write_marks();
-    if (rdb_)
-      return rdb_->finish();
-    if (o_.format == "resp") {
-      out_.write(resp_frame.end);
-      return;
-    }
-    if (out_.bytes() == 0 && !o_.cursor.empty()) // The end needs a line.
-      write_mark("");
-    if (out_.bytes() > 0)
-      out_.extend_last_line(json_frame.end);
-  }
-
-  std::string line_of(const record& x) const {
-    auto line = to_json(x);
-    return out_.bytes() == 0 && o_.cursor.empty() ? line.insert(line.size() - 1, json_frame.begin) : line;
+        rdb_ ? rdb_->write_mark(line) : text_->write_mark(line);
   }
 
   /// Also with --quiet: a dump that is not complete must say so.
@@ -401,44 +368,9 @@ private:
 
   bool put(record&& x) {
     keys_ += !x.part || (x.part->last && !x.part->cancelled) ? 1 : 0;
-    std::string text;
-    if (rdb_)
-      rdb_->write(x);
-    else if (o_.format == "json")
-      text = line_of(x);
-    else if (x.part)
-      append_part(text = begin_guard(), x.key, std::move(*x.part));
-    else
-      append_command(text = begin_guard(), set_command(x, x.values.front()));
-    out_.write(text);
-    if (guard_began_ && out_.bytes() - *guard_began_ > guarded_bytes_max)
-      end_guard();
+    rdb_ ? rdb_->write(x) : text_->write(std::move(x));
     progress_->show(keys_, out_.bytes(), keys_);
     return out_.error().empty();
-  }
-
-  /// See gateway/dispatch/dump_guard.hpp. @returns what has to come before the next key.
-  std::string begin_guard() {
-    std::string text;
-    if (guard_began_ || !o_.bucket.empty() || bucket_.db == 0)
-      return text;
-    guard_began_ = out_.bytes();
-    std::string key{gateway::resp::dump_guard_key};
-    for (const auto& words : std::vector<command_words>{{"SELECT", "0"},
-                                                        {"WATCH", key},
-                                                        {"SELECT", std::to_string(bucket_.db)},
-                                                        {"SET", key, ""},
-                                                        {"DEL", key},
-                                                        {"MULTI"}})
-      append_command(text, words);
-    return text;
-  }
-
-  bool end_guard() {
-    std::string text;
-    if (std::exchange(guard_began_, std::nullopt))
-      append_command(text, {"EXEC"});
-    return out_.write(text);
   }
 
   /// Prints why the dump has stopped, and the command that resumes it.
@@ -476,7 +408,8 @@ private:
   const dump_options& o_;
   pipeline nodes_;
   dump_output out_;
-  std::optional<rdb_output> rdb_;
+  std::optional<rdb_output> rdb_; ///< Exactly one of these two is set.
+  std::optional<text_output> text_;
   std::unique_ptr<progress> progress_;
   failures failures_;
   std::vector<bucket_facts> buckets_; ///< To be dumped.
@@ -491,9 +424,8 @@ private:
   } bucket_begins_;
   coverage covered_; ///< Of the bucket that is being dumped.
   coverage_report coverage_;
-  std::set<std::string> read_twice_;    ///< The buckets of which the output also has a part of an earlier snapshot.
-  std::optional<uint64_t> guard_began_; ///< Where in the output.
-  uint64_t keys_ = 0, keys_kept_ = 0;   ///< The latter: in whole pages.
+  std::set<std::string> read_twice_;  ///< The buckets of which the output also has a part of an earlier snapshot.
+  uint64_t keys_ = 0, keys_kept_ = 0; ///< The latter: in whole pages.
 };
 
 int dump_keys_of(const dump_options& options) {
