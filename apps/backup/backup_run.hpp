@@ -51,6 +51,7 @@ private:
     bool by_snapshots = false;
     std::optional<bucket_scan> survey; ///< Has found the partitions of a strong bucket that cannot be read.
     bool has_failed = false;
+    std::string drift{}; ///< Why a strong bucket is not read by snapshots.
   };
   enum class outcome : uint8_t { saved, try_again, unreadable, stopped };
 
@@ -72,6 +73,8 @@ private:
   bool count_keys(size_t number);
   void save_users();
   void save_settings();
+  /// What the user may not read is an exception of a complete backup. Any other cause makes it partial.
+  void note_unread(const failure& x);
   bool save_point();
   void stop();
 

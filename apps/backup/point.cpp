@@ -41,11 +41,14 @@ bool flag_in(const json& tree, const char* name) {
 /// The text of an error may quote bytes that are not UTF-8.
 json as_utf8(const json& texts) { return parse_json(json_text(texts)); }
 
-json json_of(const coverage& x) { return as_utf8({{"unread", x.unread}, {"lacking", x.lacking}, {"gap", x.gap}}); }
+json json_of(const coverage& x) {
+  return as_utf8({{"unread", x.unread}, {"lacking", x.lacking}, {"gap", x.gap}, {"drift", x.drift}});
+}
 
 coverage coverage_in(const json& tree) {
   auto unread = config::texts_in(tree, "unread"), lacking = config::texts_in(tree, "lacking");
-  return {{unread.begin(), unread.end()}, {lacking.begin(), lacking.end()}, text_in(tree, "gap")};
+  return {
+      {unread.begin(), unread.end()}, {lacking.begin(), lacking.end()}, text_in(tree, "gap"), text_in(tree, "drift")};
 }
 
 /// {"NAME": text}, or {"NAME_base64": text}.
@@ -156,14 +159,31 @@ std::vector<std::string> notes_of(const backup_point& x, const std::string& buck
   return notes;
 }
 
-std::string state_of(const backup_point& x) {
-  if (!x.complete || x.is_partial())
-    return x.complete ? "partial" : "interrupted";
+std::set<std::string> lacking_nodes_of(const backup_point& x) {
   std::set<std::string> lacking;
   for (const auto& b : x.buckets)
     lacking.insert(b.covered.lacking.begin(), b.covered.lacking.end());
-  return lacking.empty() ? "complete"
-                         : "complete except for the last writes of " + joined({lacking.begin(), lacking.end()});
+  return lacking;
+}
+
+std::string exceptions_of(const backup_point& x) {
+  std::vector<std::string> all;
+  if (auto lacking = lacking_nodes_of(x); !lacking.empty())
+    all.push_back("the last writes of " + joined({lacking.begin(), lacking.end()}));
+  if (std::any_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return !b.covered.drift.empty(); }))
+    all.emplace_back("values that moved");
+  if (!x.users_missing.empty())
+    all.emplace_back("users");
+  if (x.refused.size() > (x.users_missing.empty() ? 0 : 1))
+    all.emplace_back("settings");
+  return joined(all, " and ");
+}
+
+std::string state_of(const backup_point& x) {
+  if (!x.complete || x.is_partial())
+    return x.complete ? "partial" : "interrupted";
+  auto exceptions = exceptions_of(x);
+  return exceptions.empty() ? "complete" : "complete except for " + exceptions;
 }
 
 std::string to_text(const backup_point& x) {
@@ -187,7 +207,7 @@ std::string to_text(const backup_point& x) {
       buckets.back()["partitions"] = b.partitions;
     if (b.in_import)
       buckets.back()["in_import"] = true;
-    if (!b.covered.unread.empty() || !b.covered.gap.empty())
+    if (!b.covered.unread.empty() || !b.covered.is_whole())
       buckets.back()["coverage"] = json_of(b.covered);
   }
   json tree{{"format", format_of_backups},

@@ -9,6 +9,7 @@ import subprocess
 
 from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
 from network import Network
+from test_dump import MARK
 
 SETTLES = 30 * SLOWNESS
 LEADERLESS = [
@@ -47,7 +48,8 @@ class CoverageCase(ClusterCase):
         done = self.tool(nodes, "dump", *words, code=code)
         keys = {}
         for line in map(json.loads, done.stdout.splitlines()):
-            keys.setdefault(line["bucket"], set()).add(line["key"])
+            if line["key"] != MARK:
+                keys.setdefault(line["bucket"], set()).add(line["key"])
         return keys, done.stderr
 
     def put(self, node, db, keys):
@@ -333,6 +335,15 @@ class Files(CoverageCase):
         self.assertEqual([x["backup"] for x in self.listed(self.node)], [2, 4])
         self.assertEqual(self.restored(self.node, "carts", "--at", 2), named("a") | named("b"))
 
+    def test_what_the_user_may_not_read_is_an_exception(self):
+        self.assertEqual(self.node.ask("ACL", "SETUSER", "saver", "on", ">secret", "~*", "+@all", "-acl", "-config"), "OK")
+        self.backup([self.node], environment={"CREMA_USER": "saver", "CREMA_PASSWORD": "secret"})
+        self.assertIn("complete except for users and settings", self.tool([self.node], "backup", "saved", "--list").stdout)
+        self.assertIn("users and their rights are not in this backup", self.tool([self.node], "restore", "saved").stderr)
+        self.backup([self.node])
+        self.backup([self.node], "--keep", 1, environment={"CREMA_USER": "saver", "CREMA_PASSWORD": "secret"})
+        self.assertEqual([x["backup"] for x in self.listed(self.node)], [2, 3], "the last backup with the users stays")
+
     def test_a_rule_that_is_not_utf8_comes_back(self):
         self.assertEqual(self.node.ask("ACL", "SETUSER", "app", "on", ">secret", b"~\xac\xed*", "+@read"), "OK")
         rules = self.node.ask("ACL", "LIST")
@@ -341,12 +352,14 @@ class Files(CoverageCase):
         self.tool([self.node], "restore", "saved")
         self.assertEqual(self.node.ask("ACL", "LIST"), rules)
 
-    def test_a_damaged_manifest_is_named_with_the_way_out(self):
-        self.backup([self.node])
-        self.damage("0001/backup.json")
-        self.backup([self.node], "--keep", 1)
-        self.assertIn("or delete saved/0001", self.tool([self.node], "backup", "saved", "--list", code=1).stderr)
-        shutil.rmtree(self.saved / "0001")
+    def test_a_damaged_manifest_is_named_and_pruned_in_its_turn(self):
+        for _ in range(2):
+            self.backup([self.node])
+        self.damage("0002/backup.json")
+        self.backup([self.node], "--keep", 2)
+        self.assertIn("or delete saved/0002", self.tool([self.node], "backup", "saved", "--list", code=1).stderr)
+        self.backup([self.node], "--keep", 2)
+        self.assertEqual(sorted(x.name for x in self.saved.iterdir()), ["0003", "0004"])
         self.tool([self.node], "backup", "saved", "--check")
 
     def test_a_node_that_fails_at_the_first_question_is_passed_over(self):
