@@ -92,11 +92,8 @@ public:
     expired_ += collections_.expired();
     if (expired_ > 0 && !o_.quiet)
       std::cerr << fmt::format("{} keys have expired since the dump, and were left out\n", expired_);
-    const std::string cut_short = "the dump lacks its end, so it was cut short or filtered, and keys may be missing";
-    if (reader_.lacks_end() && in_.is_pipe()) // A pipeline may filter on purpose, and has exit codes of its own.
-      std::cerr << "warning: " << cut_short << "\n";
-    else if (reader_.lacks_end())
-      failures_.add(cut_short);
+    if (reader_.lacks_end()) // No failure, because people split and filter dumps on purpose.
+      std::cerr << "warning: the dump lacks its end, so it was cut short or filtered, and keys may be missing\n";
     return tell_failures();
   }
 

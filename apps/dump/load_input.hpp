@@ -22,7 +22,6 @@ public:
   int fd() const { return copy_.fd() >= 0 ? copy_.fd() : fd_; }
   /// True if fd() is a regular file, which can be read twice.
   bool is_file() const { return is_file_; }
-  bool is_pipe() const { return !is_file_ || copy_.fd() >= 0; }
   uint64_t size() const { return size_; }
   /// The bytes of a pipe that have been read already.
   const std::string& start() const { return start_; }

@@ -35,8 +35,7 @@ bool dump_output::open(const std::string& file, bool append, bool lines) {
   fd_ = STDOUT_FILENO;
   if (!file.empty()) {
     name_ = file;
-    fd_ = ::open(file.c_str(), O_CREAT | O_CLOEXEC | (append ? O_RDWR | O_APPEND : O_WRONLY | O_TRUNC),
-                 S_IRUSR | S_IWUSR);
+    fd_ = ::open(file.c_str(), O_CREAT | O_CLOEXEC | (append ? O_RDWR | O_APPEND : O_WRONLY | O_TRUNC), 0666);
     if (fd_ < 0)
       return fail("open");
     ours_ = true;
