@@ -40,8 +40,8 @@ public:
 
   /// @returns the next owners, and the obstacle unless they are the `wanted` ones.
   std::pair<owner_row, std::string> choose(const owner_row& wanted) const {
-    if (is_only_on_absent_next_owners())
-      return {running_, lack_of_copies};
+    if (auto row = absent_new_owners())
+      return {*row, lack_of_copies};
     auto why = obstacle_to(wanted);
     if (why.empty())
       return {wanted, why};
@@ -55,12 +55,18 @@ public:
 private:
   static constexpr const char* lack_of_copies = "has no other copy of a partition";
 
-  /// A strong partition drops its old owners before the change is complete. Its move cannot be given up after that.
-  bool is_only_on_absent_next_owners() const {
+  /// A strong partition drops its old owners before the change is complete. If its new ones are all absent then, it can
+  /// neither go back nor on. @returns those owners in that case.
+  std::optional<owner_row> absent_new_owners() const {
     auto roles = ring_.roles.find({bucket_.id, partition_});
-    std::set<node_id> next{running_.begin(), running_.end()};
-    return roles != ring_.roles.end() && roles->second.in_sync == next && !have_same_nodes(running_, owners_) &&
-           std::includes(facts_.absent.begin(), facts_.absent.end(), next.begin(), next.end());
+    if (roles == ring_.roles.end())
+      return std::nullopt;
+    owner_row row{roles->second.in_sync.begin(), roles->second.in_sync.end()};
+    auto is_kept_away = [this](node_id x) { return facts_.absent.count(x) > 0 && !ring_.find(x)->departs(); };
+    if (row.size() != running_.size() || have_same_nodes(row, owners_) ||
+        !std::all_of(row.begin(), row.end(), is_kept_away))
+      return std::nullopt;
+    return have_same_nodes(row, running_) ? running_ : row;
   }
 
   std::string obstacle_to(const owner_row& row) const {
@@ -200,7 +206,7 @@ void choose_move(const ring& x, const bucket& b, partition_id partition, owner_r
   for (auto node : row)
     if (x.is_vacated(node))
       out.stuck.try_emplace(node, "bucket " + b.name + " " + obstacle);
-    else if (choice.is_newcomer(node))
+    else if (choice.is_newcomer(node) && facts.absent.count(node) == 0)
       facts.room.at(node) -= size;
   for (auto node : choice.running())
     if (x.is_vacated(node) && !is_in_row(row, node))

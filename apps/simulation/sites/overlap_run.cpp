@@ -168,6 +168,12 @@ private:
       x.sets = {set_of(ring.owners_of(p, b), b, b.present())};
       if (auto others = ring.also_written(p, b); !others.empty())
         x.sets.push_back(set_of(others, b, b.beside()));
+      // A new plan can leave a strong partition on the next owners of the plan before it.
+      if (auto roles = ring.roles.find({b.id, p}); roles != ring.roles.end()) {
+        std::vector<node_id> holders{roles->second.in_sync.begin(), roles->second.in_sync.end()};
+        if (std::none_of(holders.begin(), holders.end(), [&](node_id id) { return ring.holds(id, p, b); }))
+          x.sets.push_back(set_of(holders, b, b.present()));
+      }
       for (size_t n = 0; n < w_.nodes(); ++n)
         if (w_.member(n) && (!now_.nodes[n].is_able || !now_.nodes[n].has_room))
           x.behind.insert(n);
