@@ -9,6 +9,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <filesystem>
 #include <random>
@@ -36,6 +38,15 @@ std::string damaged_path(const std::string& path) { return path + "/damaged"; }
 bool outlives_data(const std::string& name) {
   return name == "LOCK" || name == "lost+found" || is_set_aside_folder(name) ||
          name.rfind(node_history::file_name, 0) == 0 || name.rfind(events_file_name, 0) == 0;
+}
+
+/// True for the entries that belong to the data, apart from identity.json.
+bool is_part_of_data(std::string name) {
+  if (fs::path{name}.extension() == ".tmp")
+    name = fs::path{name}.stem();
+  constexpr std::array names{"db",      "db.new",      "db.copying",  "db.copied",
+                             "cursors", "cursors.old", "joined.json", "CREATING"};
+  return std::find(names.begin(), names.end(), name) != names.end();
 }
 
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
@@ -102,6 +113,9 @@ status identity_lost(const std::string& path) {
 status check_empty(const std::string& path) {
   std::error_code code;
   auto unfinished = fs::exists(creating_path(path), code);
+  // An operator's files stay in the directory when its data is set aside.
+  auto was_used =
+      fs::exists(identity_path(damaged_path(path)), code) || fs::exists(fs::path{path} / node_history::file_name, code);
   auto entry = fs::directory_iterator{path, code};
   for (; !code && entry != fs::directory_iterator{}; entry.increment(code)) {
     auto name = entry->path().filename().string();
@@ -109,7 +123,8 @@ status check_empty(const std::string& path) {
       continue;
     if (name == "db")
       return identity_lost(path);
-    return foreign(path, name);
+    if (!was_used || is_part_of_data(name))
+      return foreign(path, name);
   }
   return code ? status{path + ": cannot list the directory: " + code.message()} : status{};
 }
@@ -382,7 +397,7 @@ status set_aside(const std::string& path, const descriptor& /*lock*/) {
   std::vector<fs::path> all;
   for (auto entry = fs::directory_iterator{path, code}; !code && entry != fs::directory_iterator{};
        entry.increment(code))
-    if (auto name = entry->path().filename(); !outlives_data(name) && entry->path() != identity_path(path))
+    if (auto name = entry->path().filename(); is_part_of_data(name))
       all.push_back(name);
   for (const auto& name : all)
     if (!code)

@@ -473,7 +473,7 @@ TEST_F(DataDirectory, BeginsAnewWhenItWasSetAside) {
   EXPECT_EQ(set_aside(path_, identity_).error, "");
   EXPECT_EQ(read(file("damaged/db/CURRENT")), "rotten") << "nothing is removed";
   EXPECT_NE(read(file("damaged/identity.json")), "");
-  EXPECT_EQ(read(file("damaged/notes.txt")), "of an operator") << "else the next start would find it in the way";
+  EXPECT_EQ(read(file("notes.txt")), "of an operator") << "only the node's own files move";
   auto directory = open();
   ASSERT_NE(directory, nullptr);
   EXPECT_TRUE(directory->created());
