@@ -262,7 +262,9 @@ void scrubber::compare_at_primary(const scrub_ptr& x, const std::string& after, 
   auto on_compared = [this, x, after, tries, give_up](const partition_compared& compared) {
     if (!is_current(x))
       return;
-    if (compared.busy && tries + 1 >= protocol::scrub_comparison::tries_max)
+    auto roles = ctx_.ring->roles.find(x->vnode); // A former primary would answer "busy" at every try.
+    auto leads = roles != ctx_.ring->roles.end() && roles->second.primary == ctx_.env->self;
+    if (compared.busy && (!leads || tries + 1 >= protocol::scrub_comparison::tries_max))
       return give_up();
     if (compared.busy)
       return ctx_.after(between_readings(tries + 1), [this, x, after, tries] {
