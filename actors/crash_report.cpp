@@ -1,5 +1,7 @@
 #include "actors/crash_report.hpp"
 
+#include "base/printable.hpp"
+
 #include <fmt/format.h>
 
 #include <unistd.h>
@@ -50,14 +52,6 @@ void report_crashes(std::shared_ptr<spdlog::logger> log) {
   action.sa_flags = SA_ONSTACK;
   for (auto signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT})
     ::sigaction(signal, &action, &earlier_handlers[signal]);
-}
-
-std::string printable(std::string_view bytes) {
-  constexpr size_t bytes_max = 1024;
-  std::string text;
-  for (unsigned char c : bytes.substr(0, bytes_max))
-    text += c < ' ' || c == 0x7F ? fmt::format("\\x{:02x}", c) : std::string(1, static_cast<char>(c));
-  return bytes.size() > bytes_max ? text + "..." : text;
 }
 
 } // namespace crema

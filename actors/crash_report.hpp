@@ -28,7 +28,4 @@ struct running_request {
 /// Installs the handlers of the fatal signals, for the whole process. The process still dies of the signal.
 void report_crashes(std::shared_ptr<spdlog::logger> log);
 
-/// A client's bytes for one line of the log: shortened, with control characters escaped.
-std::string printable(std::string_view bytes);
-
 } // namespace crema

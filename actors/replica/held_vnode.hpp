@@ -64,6 +64,8 @@ struct held_vnode {
   bool copying = false;                  // The other place may hold a part of a copy,
   std::optional<copy_progress> progress; // and is so far. Nothing: its parts are all there.
   bool copies_last_resort = false;       // As in refill_task.
+  bool copy_is_pooled = false;           // Likewise.
+  std::vector<node_id> joined_copies;    // The sources of its refills since the start, while it is damaged.
   uint64_t remade = 0;                   // Of the record.
   // Of who makes a copy of it: until that many reports its log stays, and what is stable waits.
   uint64_t copied_until = 0;

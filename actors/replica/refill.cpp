@@ -1,5 +1,6 @@
 #include "actors/replica/refill.hpp"
 
+#include "actors/replica/doubt_report.hpp"
 #include "protocol/convergent/large/lost_rows.hpp"
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/data/adds_value.hpp"
@@ -75,10 +76,19 @@ result<void> take_description(const fill_page& page, const held_vnode& own, held
     return fail(errc::invalid_context, "the clock does not decode");
   copy.node.take_clock(*clock);
   copy.trimmed = std::move(*trimmed);
-  if (const auto* obstacle =
-          protocol::obstacle_to_refill(extent_of(own), extent_of(copy, page.lost.empty()), own.copies_last_resort))
-    return fail(errc::incomplete, obstacle);
-  return {};
+  const auto* obstacle =
+      protocol::obstacle_to_refill(extent_of(own), extent_of(copy, page.lost.empty()), own.copies_last_resort);
+  return obstacle == nullptr || own.copy_is_pooled ? result<void>{} : fail(errc::incomplete, obstacle);
+}
+
+/// A copy that is too old to repair the other one only adds its values to those in doubt.
+void doubt_older_copies(held_vnode& at, held_vnode& copy) {
+  if (!protocol::can_fill(extent_of(at), extent_of(copy))) {
+    at.lost.add(copy.lost);
+    at.joined_copies.clear();
+  }
+  if (!protocol::can_fill(extent_of(copy), extent_of(at)))
+    copy.lost.add(at.lost);
 }
 
 /// The state of a key in the copy, with the vnode's own state joined into it. Nothing: an object is malformed.
@@ -91,6 +101,13 @@ std::optional<std::string> joined_key(const std::string& key, const held_vnode& 
     auto a = remnant != copy.remnants.end() ? with_slots_of(copied, own, remnant->second.slots) : copied;
     auto b = with_slots_of(own, copied, at.remnants.at(key).slots);
     return a && b ? copy.node.joined(*a, *b, at.node.clock()) : std::nullopt;
+  }
+  // A value in doubt may be older than the clock of its vnode, so that clock must not replace anything.
+  if (at.node.rule() != conflict_rule::crdt && !planted(bug::lost_key_counts_as_deleted)) {
+    if (at.has_lost(key) && (copy.has_lost(key) || !copy.node.clock().covers(at.trimmed)))
+      return protocol::join_encoded(own, copied);
+    if (at.has_lost(key) || copy.has_lost(key))
+      return at.has_lost(key) ? copy.node.joined(copied, own, {}) : at.node.joined(own, copied, {});
   }
   if (at.has_lost(key) && outcome.kept.count(key) == 0 && !planted(bug::lost_key_counts_as_deleted))
     return copy.has_lost(key) ? "" : copied;
@@ -226,10 +243,19 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
   if (!at->whole() && !ring.owns(env_->self, at->id.partition, *ring.find_bucket(at->id.bucket)) &&
       waits_for_tombstones(vnodes_, at->id.partition, env_->shared->disks.own_state()))
     return std::nullopt;
+  auto unjoined = std::find_if(task.pooled.begin(), task.pooled.end(), [at](node_id x) {
+    return std::count(at->joined_copies.begin(), at->joined_copies.end(), x) == 0;
+  });
+  at->copy_is_pooled = !task.pooled.empty() && !at->lost.empty();
+  if (at->copy_is_pooled && unjoined == task.pooled.end()) {
+    vnodes_.accept_keys_in_doubt(*at);
+    commit_.write_now(answer);
+    return std::nullopt;
+  }
   if (!at->whole() && at->lost.empty())
     at->state = vnode_state::filling;
   at->copies_last_resort = task.is_last_resort;
-  set_copying(*at, copy_progress{task.from, {}}, answer);
+  set_copying(*at, copy_progress{at->copy_is_pooled ? *unjoined : task.from, {}}, answer);
   return commit_.healthy() ? at->progress : std::nullopt;
 }
 
@@ -295,15 +321,19 @@ result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& ans
 /// The copy is whole. What the vnode has beyond it is joined into it, while nobody can see it; then it is the vnode.
 /// A process that dies on the way leaves the vnode as it is, and a copy that belongs to nobody.
 result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn& answer) {
+  if (at.copy_is_pooled)
+    doubt_older_copies(at, copy);
+  at.joined_copies.push_back(at.progress->from);
   at.progress.reset(); // What is joined into it is not a part of a copy: it is not to be gone on with.
   vnodes_.save_record(at);
   commit_.write_now(answer);
   auto outcome = protocol::outcome_of_refill(extent_of(at), extent_of(copy));
-  if (!at.lost.empty() && !copy.node.clock().covers(at.trimmed))
-    vnodes_.report_older_copy(at);
+  if (!at.lost.empty() && copy.lost.empty() && !copy.node.clock().covers(at.trimmed))
+    report_doubts(*env_, vnodes_.ring(), at.id, older_source, protocol::keys_in_words(at.lost, at.remnants));
   if (!at.lost.empty())
     CREMA_CHECK(forget_lost_writes(at, copy, outcome, answer));
-  auto by_log = copy.lost.empty() && outcome.joined.empty() && copy.node.clock().covers(at.trimmed);
+  auto by_log = copy.lost.empty() && outcome.joined.empty() &&
+                copy.node.clock().covers(at.lost.empty() ? at.trimmed : at.node.clock());
   if (!planted(bug::own_forgotten))
     CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, outcome, answer));
   commit_.write_now(answer);
@@ -325,6 +355,8 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
   copy.forgotten = std::move(at.forgotten);
+  if (!copy.lost.empty())
+    copy.joined_copies = std::move(at.joined_copies);
   at = std::move(copy);
   vnodes_.save_record(at);
   ++filled_;
@@ -348,8 +380,10 @@ result<void> refill::forget_lost_writes(held_vnode& at, held_vnode& copy, const 
     at.after_crash = false;
     vnodes_.apply_losses(at);
   }
+  kept = at.node.clock();
+  kept.join(copy.trimmed);
   if (!copy.lost.empty())
-    CREMA_CHECK(vnodes_.forget_lost_writes(copy, at.node.clock(), outcome.joined));
+    CREMA_CHECK(vnodes_.forget_lost_writes(copy, kept, outcome.joined));
   return commit_.write_first(answer);
 }
 

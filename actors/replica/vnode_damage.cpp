@@ -1,7 +1,6 @@
 // How the vnodes of a shard go on with what damage has left of them (docs/internals/damage.md).
-#include "actors/crash_report.hpp"
+#include "actors/replica/doubt_report.hpp"
 #include "actors/replica/vnode_table.hpp"
-#include "base/text.hpp"
 #include "storage/losses.hpp"
 
 #include <fmt/format.h>
@@ -9,31 +8,17 @@
 namespace crema {
 
 using protocol::dot_clock;
+using protocol::keys_in_words;
 using protocol::vnode_role;
 using protocol::vnode_state;
 
 namespace {
 
-/// The first few ranges of keys, for the log.
-std::string keys_in_words(const key_ranges& lost, const protocol::key_remnants& remnants) {
-  constexpr size_t named_max = 3, key_bytes = 60;
-  auto shown = [](const std::string& point) { // The bounds come from halving, which leaves a tail of these bytes.
-    auto key = point.substr(1, key_bytes);
-    return '"' + printable(key.substr(0, key.find_last_not_of(std::string_view{"\0\xff", 2}) + 1)) + '"';
-  };
-  auto keys = lost.common_with(protocol::all_points(protocol::key_tag));
-  std::vector<std::string> parts;
-  for (auto x = keys.begin(); x != keys.end() && parts.size() < named_max; ++x)
-    parts.push_back(
-        x->second == x->first + '\0'
-            ? (remnants.count(x->first.substr(1)) > 0 ? "some members of the key " : "the key ") + shown(x->first)
-        : x->second.front() != protocol::key_tag ? "the keys from " + shown(x->first) + " on"
-                                                 : "the keys from " + shown(x->first) + " to " + shown(x->second));
-  if (keys.size() > named_max)
-    parts.push_back(fmt::format("{} more ranges", keys.size() - named_max));
-  if (!(keys == lost))
-    parts.emplace_back("pages of collections");
-  return joined(parts);
+bool shows_write(std::string_view object, const dot& d) {
+  if (auto x = protocol::decode_lww(object))
+    return x->id == d;
+  auto x = protocol::view_siblings(object).value_or(protocol::siblings_view{});
+  return x.seen.contains(d) || std::any_of(x.siblings.begin(), x.siblings.end(), [&d](auto& s) { return s.id == d; });
 }
 
 } // namespace
@@ -42,9 +27,9 @@ std::string keys_in_words(const key_ranges& lost, const protocol::key_remnants& 
 bool vnode_table::salvages(vnode_id id, const key_ranges& lost, const protocol::key_remnants& remnants) const {
   if (env_->config.storage.on_damage != config::on_damage::salvage || lost.empty())
     return false;
-  env_->log->warn(
-      "storage.on_damage is \"salvage\", so what partition {} of bucket {} has lost counts as deleted here: {}",
-      id.partition, ring_->find_bucket(id.bucket)->name, keys_in_words(lost, remnants));
+  env_->log->warn("storage.on_damage is \"salvage\", so what partition {} of bucket {} has lost has an older value "
+                  "here, or none: {}",
+                  id.partition, ring_->find_bucket(id.bucket)->name, keys_in_words(lost, remnants));
   return true;
 }
 
@@ -62,6 +47,10 @@ void vnode_table::take_losses(held_vnode& at, const protocol::vnode_losses& loss
   }
   at.lost = at.node.rule() == conflict_rule::crdt ? losses.records
                                                   : losses.records.common_with(protocol::all_points(protocol::key_tag));
+  if (at.node.clock().empty() && !losses.log_resumes && !at.lost.empty()) { // It has never had a key.
+    commit_.batch().drop_vnode(at.node.id()); // Values in doubt are those of an earlier vnode.
+    at.lost = {};
+  }
   at.remnants = losses.remnants;
   if (at.role == vnode_role::owner && losses.log_resumes && !at.lost.empty() && at.whole()) {
     at.state = vnode_state::catching_up; // A write may be gone from both the log and its key.
@@ -100,17 +89,21 @@ void vnode_table::keep_sound_hints(held_vnode& at) {
     at.lost = {};
 }
 
-/// The dots beyond `kept` that the log lacks, or that it names as writes of lost keys.
+/// The dots beyond `kept` that the log lacks, or that it names as writes of lost keys and no value in doubt shows.
 result<dot_clock> vnode_table::unexplained_dots(const held_vnode& at, const dot_clock& kept,
                                                 const key_set& spared) const {
   auto dots = at.node.clock();
   dots.subtract(kept);
   dot_clock sound;
+  storage::status read;
   CREMA_CHECK(to_result(commit_.store().scan_log(at.node.id(), dots.ranges(), [&](const dot& d, std::string_view key) {
-    if (key.empty() || !at.has_lost(key) || spared.count(key) > 0)
+    auto is_lost = !key.empty() && at.has_lost(key) && spared.count(key) == 0;
+    auto stored = is_lost ? commit_.store().get(at.node.id(), key) : storage::store::read_result{};
+    if (!is_lost || shows_write(stored.object.value_or(""), d))
       sound.add(d);
-    return true;
+    return (read = stored.what).ok();
   })));
+  CREMA_CHECK(to_result(read));
   dots.subtract(sound);
   return dots;
 }
@@ -129,13 +122,11 @@ result<bool> vnode_table::forget_lost_writes(held_vnode& at, const dot_clock& ke
   return true;
 }
 
-void vnode_table::report_older_copy(const held_vnode& at) const {
-  auto text = fmt::format(
-      "{} repairs partition {} of bucket {} from an older copy, because no replica has a newer one. "
-      "Acknowledged writes may be lost in: {}",
-      env_->name, at.id.partition, ring_->find_bucket(at.id.bucket)->name, keys_in_words(at.lost, at.remnants));
-  env_->log->error("{}", text);
-  env_->record({protocol::event_kind::repair, std::move(text)});
+void vnode_table::accept_keys_in_doubt(held_vnode& at) {
+  report_doubts(*env_, *ring_, at.id, pooled_source, keys_in_words(at.lost));
+  at.lost = {};
+  at.joined_copies.clear();
+  apply_losses(at);
 }
 
 /// Nothing tells whether these writes were acknowledged, and no copy is left to wait for.

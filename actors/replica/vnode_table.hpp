@@ -69,8 +69,8 @@ public:
   result<bool> forget_lost_writes(held_vnode& at, const protocol::dot_clock& kept, const key_set& spared = {});
   /// Sets the state of a vnode by its lost keys, and saves it. @pre !at.has_lost_rows()
   void apply_losses(held_vnode& at);
-  /// Tells the operator that the lost keys come from a copy that may have missed their newest writes.
-  void report_older_copy(const held_vnode& at) const;
+  /// Ends the damage with the values in doubt, and reports that. @pre they include those of all other copies.
+  void accept_keys_in_doubt(held_vnode& at);
   /// Deletes a temporary vnode. @param early its owners do not have all of it yet.
   void drop(held_vnode& at, bool early);
   /// The vnodes that were dropped since the last call.

@@ -1,7 +1,8 @@
 // The parts of a vnode that damage has made unreadable (docs/internals/damage.md).
 //
 // The lost records are ranges of *points*. A point is a tag followed by a key or by the name of a page, so one ordered
-// set covers both. The store holds no record in these ranges that can be trusted, and the absence of one means nothing.
+// set covers both. A record that the store holds in these ranges is *in doubt*: it was written once, but damage may
+// have taken a newer one. The absence of a record means nothing.
 #pragma once
 
 #include "base/key_ranges.hpp"
@@ -17,6 +18,9 @@ constexpr char key_tag = 'k', page_tag = 'p';
 
 inline std::string point_of(char tag, std::string_view name) { return std::string(1, tag).append(name); }
 inline key_ranges all_points(char tag) { return {point_of(tag, {}), point_of(static_cast<char>(tag + 1), {})}; }
+
+/// The first few ranges of keys, for the operator.
+std::string keys_in_words(const key_ranges& lost, const key_remnants& remnants = {});
 
 struct vnode_losses {
   key_ranges records;

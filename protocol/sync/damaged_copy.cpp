@@ -41,9 +41,6 @@ const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source
   }
   if (is_last_resort && source.lost.empty() && !source.trimmed.empty())
     return nullptr;
-  auto can_fill = [](const copy_extent& from, const copy_extent& to) {
-    return to.lost.empty() || from.clock.covers(to.trimmed);
-  };
   return can_fill(source, own) && can_fill(own, source) ? nullptr
                                                         : "one copy lacks writes that the other may have lost";
 }

@@ -1,8 +1,8 @@
 // Decides whether and how two copies of a vnode make up for each other's lost keys (docs/internals/damage.md).
 //
-// A lost key or slot takes its state from the other copy alone. So the joined clock may keep a write of it only if the
-// other copy has that write too. The log names the key of each dot, except for the trimmed ones: the other copy must
-// have all of those.
+// A lost key or slot takes its state from the other copy. So the joined clock may keep a write of it only if the
+// other copy or a value in doubt has that write. The log names the key of each dot, except for the trimmed ones: the
+// other copy must have all of those.
 #pragma once
 
 #include "protocol/data/vnode_losses.hpp"
@@ -28,6 +28,11 @@ struct refill_outcome {
 };
 
 refill_outcome outcome_of_refill(const copy_extent& own, const copy_extent& source);
+
+/// True if `from` has every write that the lost keys of `to` may have had and that its log no longer names.
+inline bool can_fill(const copy_extent& from, const copy_extent& to) {
+  return to.lost.empty() || from.clock.covers(to.trimmed);
+}
 
 /// @returns why a refill from `source` would be wrong or useless, or null if it may go on.
 /// @param is_last_resort as in refill_task. The source may then lack trimmed writes, but must be an old copy and not an

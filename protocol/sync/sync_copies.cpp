@@ -228,28 +228,37 @@ bool sync_planner::plan_damaged(own_vnode& v, std::chrono::nanoseconds now, sync
     return false;
   // The last resort takes turns with the others, because its copy may be refused too.
   if (auto last = v.failures > sources.size() && v.failures % 2 == 0 ? last_resort_of(v) : std::nullopt)
-    out.refills.push_back({v.note.id, *last, false, true});
+    out.refills.push_back(std::move(*last));
   else
     plan_refill(v, std::move(sources), false, out);
   return false;
 }
 
-/// The owner that has every write of this vnode that any other member has. Nothing: there is none, or one is away.
-std::optional<node_id> sync_planner::last_resort_of(const own_vnode& v) const {
+/// A refill from the owner that has every write of this vnode that any other member has. If there is none because
+/// another owner is damaged too, the copies are pooled. Nothing: a member is away, so a better copy can still come.
+std::optional<refill_task> sync_planner::last_resort_of(const own_vnode& v) const {
   dot_clock elsewhere;
+  std::vector<node_id> copies, damaged;
   for (const auto& m : ring_->members) {
     const auto* note = m.id == self_ || is_gone(m.id) ? nullptr : note_of_linked(m.id, v.note.id);
-    if (note != nullptr)
-      elsewhere.join(note->clock);
-    else if (m.id != self_ && !is_gone(m.id) && (holds(m.id, v.note.id) || !is_linked(m.id)))
+    if (note == nullptr && m.id != self_ && !is_gone(m.id) && (holds(m.id, v.note.id) || !is_linked(m.id)))
       return std::nullopt;
+    if (note == nullptr)
+      continue;
+    elsewhere.join(note->clock);
+    if (note->damaged())
+      damaged.push_back(m.id);
+    if (note->damaged() || (note->role == vnode_role::owner && !note->clock.empty()))
+      copies.push_back(m.id);
   }
   elsewhere.meet(v.note.clock);
   for (auto owner : holders_of(v.note.id))
     if (const auto* note = owner == self_ ? nullptr : note_of_linked(owner, v.note.id);
         note != nullptr && !note->damaged() && note->clock.covers(elsewhere))
-      return owner;
-  return std::nullopt;
+      return refill_task{v.note.id, owner, false, true};
+  if (damaged.empty() || ring_->find_bucket(v.note.id.bucket)->is_convergent())
+    return std::nullopt;
+  return refill_task{v.note.id, damaged.front(), false, false, std::move(copies)};
 }
 
 /// With how many others an owner may have acknowledged what must not be missed. Sessions count on what all have.

@@ -92,6 +92,9 @@ struct refill_task {
   node_id from{};
   bool behind = false;
   bool is_last_resort = false; ///< The vnode is damaged, and no other copy has a write of it that the source lacks.
+  /// The vnode is damaged, and these are all other copies, of which none can repair it. It joins each of them instead
+  /// of `from`, and then serves what they have together.
+  std::vector<node_id> pooled{};
 };
 /// The copy has learned from enough others: it may be read.
 struct opening_task {
@@ -382,7 +385,7 @@ private:
                                      std::optional<uint32_t> beyond_rank) const;
   bool expects_nearer_source(vnode_id vnode, uint32_t rank) const;
   void plan_refill(const own_vnode& v, std::vector<node_id> sources, bool behind, sync_plan& out) const;
-  std::optional<node_id> last_resort_of(const own_vnode& v) const;
+  std::optional<refill_task> last_resort_of(const own_vnode& v) const;
   bool all_closed(const own_vnode& v) const;
   bool waits_for_resume(vnode_id vnode) const;
   bool plan_incomplete(own_vnode& v, sync_plan& out);

@@ -4,6 +4,7 @@
 #include "actors/modes/strong/request_budgets.hpp"
 #include "base/error_words.hpp"
 #include "base/prefetch.hpp"
+#include "base/printable.hpp"
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/script_digests.hpp"

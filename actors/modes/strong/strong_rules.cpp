@@ -1,5 +1,6 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
+#include "actors/replica/doubt_report.hpp"
 #include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
@@ -333,6 +334,9 @@ void strong_rules::answer(const answer_fn& answer) {
       context_.env().log->error("partition {} of bucket {}: {}", x->id.partition, x->id.bucket, counted.damage);
       context_.env().record({protocol::event_kind::repair, "a strong partition is damaged: " + counted.damage});
     }
+    if (!counted.accepted_in_doubt.empty())
+      report_doubts(context_.env(), context_.ring(), x->id, pooled_source,
+                    protocol::keys_in_words(counted.accepted_in_doubt));
     if (counted.leaks > 0)
       context_.env().log->error(
           "partition {} of bucket {} has a damaged page, so the space of a deleted collection cannot be freed",

@@ -21,7 +21,7 @@ public:
 
   size_t spoil() {
     size_t spoiled = 0;
-    auto one_in = random_.between(1, 6);
+    auto one_in = how_.overlaps ? 1 : random_.between(1, 6);
     for (const auto& x : vnodes_of(*store_))
       if (const auto* bucket = w_.newest_ring().find_bucket(x.id.bucket);
           bucket != nullptr && !(bucket->has_primaries() && how_.spares_strong_buckets) && random_.one_in(one_in))
@@ -43,14 +43,19 @@ private:
     key_ranges range{first, bound(storage::vnode_end(place))};
     if (!how_.takes_recent_writes)
       rescue_logged_keys(x, range);
-    if (range.empty() || !has_other_copy(x, bucket, place, range))
+    auto keeps_records = !has_other_copy(x, bucket, place, range, false);
+    auto may_overlap = how_.overlaps && !how_.takes_recent_writes && !bucket.is_convergent();
+    if (range.empty() || (keeps_records && !(may_overlap && has_other_copy(x, bucket, place, range, true))))
       return false;
-    w_.trace(fmt::format("{} loses a block of bucket {} place {}", w_.cluster().nodes[node_].name, place.bucket,
-                         place.partition));
-    lost_.data.add(range);
+    w_.trace(fmt::format("{} loses a block of bucket {} place {}{}", w_.cluster().nodes[node_].name, place.bucket,
+                         place.partition, keeps_records ? ", like the others" : ""));
+    auto rescues = keeps_records && random_.one_in(2);
     for (const auto& name : names)
-      if (range.contains(storage::data_key(place, name)))
+      if (auto key = storage::data_key(place, name); rescues)
+        range.remove_key(key);
+      else if (!keeps_records && range.contains(key))
         erasures_->erase(place, name);
+    lost_.data.add(range);
     if (how_.takes_recent_writes && random_.one_in(3))
       lose_log_entries(x, bucket);
     if (random_.one_in(4))
@@ -78,7 +83,8 @@ private:
       range = {};
   }
 
-  bool has_other_copy(const stored_vnode& x, const protocol::bucket& bucket, vnode_id place, const key_ranges& range) {
+  bool has_other_copy(const stored_vnode& x, const protocol::bucket& bucket, vnode_id place, const key_ranges& range,
+                      bool may_be_damaged) {
     const auto& ring = w_.newest_ring();
     auto tag = place == x.place ? protocol::key_tag : protocol::page_tag;
     auto points = storage::lost_points(range, place, tag);
@@ -95,7 +101,7 @@ private:
       auto record = records.find(x.id);
       auto clock = clocks.find(x.id);
       return record != records.end() && record->second.state == protocol::vnode_state::complete &&
-             record->second.losses.records.common_with(points).empty() &&
+             (may_be_damaged || record->second.losses.records.common_with(points).empty()) &&
              (bucket.has_primaries() || (clock != clocks.end() && clock->second.covers(records_[x.id].trimmed)));
     });
   }
@@ -155,11 +161,24 @@ public:
   using fault::fault;
 
   void strike() override {
+    if (s_.random.one_in(3) && !s_.w.may_lack_newest_version() && !s_.dead)
+      return hit_all();
     for (auto nodes = s_.random.between(1, 3); nodes > 0; --nodes)
       s_.after_unless_over(std::chrono::milliseconds{s_.random.below(1500)}, [this] { hit(s_.any()); });
   }
 
 private:
+  /// All nodes lose parts of all their vnodes, so that many ranges overlap.
+  void hit_all() {
+    block_damage how{false, false, [this](size_t n) { return n != s_.fragile; }, true};
+    for (size_t node = 0; node < s_.w.cluster().nodes.size(); ++node)
+      if (s_.w.running(node) && s_.w.member(node)) {
+        s_.crash_process(node);
+        spoil_blocks(s_.w, node, s_.random, how);
+        s_.restart(node);
+      }
+  }
+
   /// An older release cannot take keys from a damaged copy, nor give them to a damaged primary.
   void hit(size_t node) {
     if (s_.w.may_lack_newest_version())

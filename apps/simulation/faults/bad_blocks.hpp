@@ -11,6 +11,8 @@ struct block_damage {
   bool spares_strong_buckets = false;
   /// True for the nodes whose copies may be counted on.
   std::function<bool(size_t node)> is_safe;
+  /// A range that the safe nodes have lost as well is damaged too, but keeps its records, in doubt or rescued.
+  bool overlaps = false;
 };
 
 /// Damages only vnodes of which a safe node has the records. @pre the node does not run.

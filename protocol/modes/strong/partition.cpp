@@ -47,7 +47,7 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
   if (!leads || !own.has_whole_log() || own.whole())
     fetch_.reset();
   else if (!fetch_)
-    fetch_.emplace(own, now);
+    fetch_.emplace(parts_, now);
   if (!searches)
     search_.reset();
   else if (!search_ || !search_->is_for(roles(), place.holders))
@@ -177,10 +177,11 @@ void partition::on_message(node_id from, const log_message& m, lease_instant now
         checks_->advance(now, send);
     }
   } else if (m.what == kind::fetch) {
-    if (auto answer = parts_.is_damaged ? std::nullopt
-                                        : give_lost_records(copy(), parts_.store, m, parts_.settings.limits.page_bytes))
-      send(from, *answer);
-  } else if (m.what == kind::fetched) {
+    if (!parts_.is_damaged)
+      send(from, give_lost_records(copy(), parts_.store, m, parts_.settings.limits.page_bytes));
+  } else if (m.what == kind::pool) {
+    send(from, record_pool::answer(parts_.store, m, parts_.settings.limits.page_bytes));
+  } else if (m.what == kind::fetched || m.what == kind::pooled) {
     if (fetch_ && fetch_->on_answer(from, m, now, send))
       wants_disk_ = true;
   } else if (m.what == kind::told) {
@@ -248,7 +249,7 @@ void partition::on_time(lease_instant now, const send_fn& send) {
   if (search_)
     search_->on_time(now, send);
   if (fetch_)
-    fetch_->on_time(parts_.place.holders, parts_.self, now, send);
+    fetch_->on_time(now, send);
   if (!primary_)
     return parts_.drop_replies();
   primary_->leader().on_time(now, send);
@@ -294,6 +295,8 @@ void partition::do_chores(wall_time wall) {
   if (wants_pruning(parts_))
     prune_due_entries(parts_, wall.ms, parts_.step_records() + earned);
   checks_ ? checks_->do_chores() : audit_.step();
+  if (fetch_ && fetch_->do_chores())
+    wants_disk_ = true;
 }
 
 void partition::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {

@@ -83,7 +83,7 @@ public:
   /// See primary::do_chores. A backup only drops due entries and recounts. A step may take long.
   bool has_chores() const {
     return (primary_ ? primary_->has_chores() || checks_->has_chores() : has_due_entries_ || audit_.has_work()) ||
-           wants_pruning(parts_);
+           wants_pruning(parts_) || (fetch_ && fetch_->has_chores());
   }
   /// @pre has_chores(), and the store has written everything.
   void do_chores(wall_time wall);

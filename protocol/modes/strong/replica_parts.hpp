@@ -92,6 +92,7 @@ struct partition_tally {
   uint64_t lock_waits = 0;        ///< How often a request or an attempt had to wait for a lock.
   by_format<bool> wants_format{}; ///< A request waits until the cluster has agreed on the format.
   std::string damage{};           ///< The last finding of a check against the counts, for the operator.
+  key_ranges accepted_in_doubt{}; ///< Lost records that a record_pool has replaced without a proof.
 };
 
 struct replica_parts {

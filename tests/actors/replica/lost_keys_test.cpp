@@ -59,16 +59,23 @@ protected:
         return protocol::decode_vnode_record(bytes).value().place_of(id);
     return id;
   }
-  void lose(size_t node, int first, int end) {
+  /// @param in_doubt the keys before this one count as lost too, but keep their values.
+  /// @param are_rescued only the gaps between them count as lost instead.
+  void lose(size_t node, int first, int end, int in_doubt = 0, bool are_rescued = false) {
     c.kill(node);
     auto store = storage::open_memory(c.nodes[node].disk);
     auto batch = store->make_batch();
+    auto stored = [&](int i) { return storage::data_key(place(node), key(i)); };
+    key_ranges lost{stored(0), stored(in_doubt)};
+    for (auto i = 0; are_rescued && i < in_doubt; ++i)
+      lost.remove_key(stored(i));
+    lost.add(stored(first), stored(end));
     for (auto i = first; i < end; ++i)
       batch->erase(place(node), key(i));
     ASSERT_TRUE(store->write(*batch).ok());
-    key_ranges lost{storage::data_key(place(node), key(first)), storage::data_key(place(node), key(end))};
     ASSERT_EQ(storage::note_losses(*store, {lost, {}, {}}).value_or(0), 1U);
   }
+  bool has_reported_doubts() { return c.log.str().find("Acknowledged writes may be lost in") != std::string::npos; }
   void start(std::initializer_list<size_t> nodes) {
     for (auto node : nodes) {
       c.start(node);
@@ -130,16 +137,28 @@ TEST_P(LostKeys, AKeyThatNoRunningReplicaHasIsNeverCalledAbsent) {
   expect_whole({0, 1, 2});
 }
 
-TEST_P(LostKeys, AnOperatorCanGiveUpWhatAllReplicasHaveLost) {
-  for (size_t node = 0; node < 3; ++node)
-    lose(node, 9, 10);
+TEST_P(LostKeys, OverlappingRangesArePooledOnceAllReplicasAnswer) {
+  for (int node = 0; node < 3; ++node)
+    lose(static_cast<size_t>(node), 10 * node, 10 * node + 15 - (node / 2) * 5, keys);
+  start({0, 1});
+  EXPECT_EQ(read(0, key(12)), "error") << "only the third replica has it";
+  start({2});
+  expect_whole({0, 1, 2});
+  EXPECT_TRUE(has_reported_doubts());
+}
+
+TEST_P(LostKeys, AReplicaThatIsTooOldToRepairIsPooledToo) {
+  c.run_for(10s);
+  lose(2, 0, 1, keys);
+  for (int i = 0; i < 3; ++i) {
+    c.run_for(10s);
+    EXPECT_TRUE(write(0, key(keys + i)));
+  }
+  lose(0, 5, 20, keys + 2);
+  lose(1, 10, 25, keys + 2);
   start({0, 1, 2});
-  EXPECT_EQ(read(0, key(0)), "error");
-  for (size_t node = 0; node < 3; ++node)
-    c.kill(node);
-  c.cluster.storage.on_damage = config::on_damage::salvage;
-  start({0, 1, 2});
-  expect_whole({0, 1, 2}, 9);
+  c.run_for(30s);
+  expect_whole({0, 1, 2}, keys + 3);
 }
 
 INSTANTIATE_TEST_SUITE_P(AllModes, LostKeys, testing::Values(registers, carts, shop));
@@ -162,6 +181,44 @@ TEST_P(LostStrongKeys, TheReplicaWithAnUncommittedWriteOfALostKeyLeadsAgain) {
   ASSERT_EQ(primary(damaged), damaged);
   start({first});
   expect_whole({0, 1, 2}, keys + 1);
+}
+
+TEST_P(LostStrongKeys, TheCountsProveThatTheGapsAreEmpty) {
+  c.kill(2);
+  lose(0, 0, 10, keys, true);
+  lose(1, 10, 20, keys, true);
+  start({0, 1});
+  expect_whole({0, 1});
+  EXPECT_FALSE(has_reported_doubts());
+}
+
+TEST_P(LostStrongKeys, ADeletedKeyInDoubtDoesNotReturn) {
+  auto old = storage::open_memory(c.nodes[0].disk)->get(place(0), key(keys - 1)).object.value();
+  EXPECT_EQ(c.ask(0, command({"del", key(keys - 1)}), 20s).status, errc::ok);
+  for (size_t node = 0; node < 3; ++node) {
+    lose(node, keys - 1, keys);
+    auto store = storage::open_memory(c.nodes[node].disk);
+    auto batch = store->make_batch();
+    batch->replace(place(node), key(keys - 1), old);
+    ASSERT_TRUE(store->write(*batch).ok());
+  }
+  start({0, 1, 2});
+  expect_whole({0, 1, 2}, keys - 1);
+  for (size_t node = 0; node < 3; ++node)
+    EXPECT_FALSE(storage::open_memory(c.nodes[node].disk)->get(place(node), key(keys - 1)).object) << node;
+  EXPECT_FALSE(has_reported_doubts());
+}
+
+TEST_P(LostStrongKeys, OnlyAnOperatorGivesUpAKeyThatAllReplicasHaveLost) {
+  for (size_t node = 0; node < 3; ++node)
+    lose(node, 9, 10);
+  start({0, 1, 2});
+  EXPECT_EQ(read(0, key(0)), "error");
+  for (size_t node = 0; node < 3; ++node)
+    c.kill(node);
+  c.cluster.storage.on_damage = config::on_damage::salvage;
+  start({0, 1, 2});
+  expect_whole({0, 1, 2}, 9);
 }
 
 INSTANTIATE_TEST_SUITE_P(Strong, LostStrongKeys, testing::Values(shop));
@@ -194,6 +251,19 @@ TEST_P(LostLeaderlessKeys, AWriteThatOnlyTheDamagedReplicaHasIsNotStranded) {
   lose(0, 0, 10);
   start({0, 1, 2});
   expect_whole({0, 1, 2}, keys + 1);
+}
+
+TEST_P(LostLeaderlessKeys, AWriteThatOnlyAValueInDoubtHasIsKept) {
+  c.kill(1);
+  c.kill(2);
+  c.run_for(3s);
+  auto alone = put(key(keys), key(keys), GetParam());
+  alone.write = {protocol::quorum_level::kind::one};
+  ASSERT_EQ(c.ask(0, alone).status, errc::ok);
+  lose(0, 0, 10, keys + 1);
+  start({0, 1, 2});
+  expect_whole({0, 1, 2}, keys + 1);
+  EXPECT_FALSE(has_reported_doubts());
 }
 
 TEST_P(LostLeaderlessKeys, ALostWriteIsFetchedFromItsOtherHolder) {
@@ -251,6 +321,14 @@ TEST_P(LostLeaderlessKeys, AnOlderCopyIsTheLastResortAndIsReported) {
   c.run_for(30s);
   expect_whole({0, 1, 2}, keys + 2);
   EXPECT_NE(c.log.str().find("from an older copy"), std::string::npos);
+}
+
+TEST_P(LostLeaderlessKeys, AKeyThatAllReplicasHaveLostCostsOnlyItselfAndIsReported) {
+  for (size_t node = 0; node < 3; ++node)
+    lose(node, keys - 1, keys);
+  start({0, 1, 2});
+  expect_whole({0, 1, 2}, keys - 1);
+  EXPECT_NE(c.log.str().find("may be lost in: the keys from \"" + key(keys - 1)), std::string::npos) << c.log.str();
 }
 
 TEST_P(LostLeaderlessKeys, AnEmptyDiskIsNoLastResort) {

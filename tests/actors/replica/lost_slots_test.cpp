@@ -181,7 +181,7 @@ TEST_P(LostSlots, SalvageGivesUpOnlyTheSlotsThatAllReplicasHaveLost) {
   expected.erase(field(10));
   expected.erase(field(11));
   expect_whole({0, 1, 2});
-  EXPECT_NE(c.log.str().find("counts as deleted here: some members of the key \"{t}large\""), std::string::npos);
+  EXPECT_NE(c.log.str().find("or none: some members of the key \"{t}large\""), std::string::npos);
 }
 
 INSTANTIATE_TEST_SUITE_P(BothModes, LostSlots,

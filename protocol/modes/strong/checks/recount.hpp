@@ -11,11 +11,11 @@ uint64_t digest_with(uint64_t digest, std::string_view name, std::string_view re
 
 class recount {
 public:
-  using measure_fn = partition_counts (*)(std::string_view name, std::string_view record);
+  using measure_fn = std::function<partition_counts(std::string_view name, std::string_view record)>;
 
   /// @pre the store has written every entry of the log.
   explicit recount(log_store& store, measure_fn measure = partition_counts::of_checked_record)
-      : snapshot_(store.take_snapshot()), measure_(measure) {}
+      : snapshot_(store.take_snapshot()), measure_(std::move(measure)) {}
 
   /// Reads up to `records_max` further records. The last step releases the snapshot.
   void step(size_t records_max);

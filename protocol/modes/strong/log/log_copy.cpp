@@ -68,7 +68,32 @@ void log_copy::forget_lost(const key_ranges& points) {
   store_.set_lost(lost_);
 }
 
+void log_copy::erase_in_doubt(const key_ranges& points) {
+  constexpr size_t page_bytes = 1 << 20;
+  for (auto left = lost_.common_with(points); !left.empty();) {
+    log_message page;
+    read_lost_records(store_, left, page_bytes, page);
+    for (auto& x : page.states)
+      put({std::move(x.key), {}});
+    left.remove(page.lost);
+  }
+}
+
+void log_copy::put_in_doubt(const key_state& x) {
+  put(x);
+  has_unwritten_page_ = true;
+}
+
+void log_copy::accept_records_in_doubt(const partition_counts& held) {
+  forget_lost(lost_);
+  if (counts_ && *counts_ == held)
+    save();
+  else
+    take_as_whole(); // The next primary counts again.
+}
+
 void log_copy::restore(const key_ranges& points, const std::vector<key_state>& states) {
+  erase_in_doubt(points);
   for (const auto& x : states)
     if (points.contains(point_of_record(x.key)))
       put(x);
@@ -439,6 +464,7 @@ bool log_copy::take_states(const log_message& m) {
   for (const auto& x : m.records) // This page or a later one has every record that has been written since.
     if (is_purge(x.record) && !planted(bug::catch_up_skips_purge))
       purge(x.at);
+  erase_in_doubt(m.lost);
   for (const auto& x : m.states)
     put(x);
   forget_lost(m.lost);

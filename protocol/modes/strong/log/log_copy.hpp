@@ -36,8 +36,12 @@ public:
   const key_ranges& lost() const { return lost_; }
   /// To be called at the start.
   void take_losses(const vnode_losses& losses);
-  /// Stores those of `states` that lie in `points`, which are then no longer lost.
+  /// Replaces the records in `points`, which are then no longer lost, with those of `states` that lie there.
   void restore(const key_ranges& points, const std::vector<key_state>& states);
+  /// Replaces a record in doubt with another one.
+  void put_in_doubt(const key_state& x);
+  /// Ends the damage with the records in doubt. @param held the counts of the store.
+  void accept_records_in_doubt(const partition_counts& held);
   /// True if each record that is not lost is the result of an entry of this log or of `other`.
   bool is_explained_by(const log_runs& other) const {
     return has_whole_log() || (stage_ == stage::behind && other.contains(until_));
@@ -141,6 +145,7 @@ private:
   bool ends_short(const log_message& states, bool starts_over, const partition_counts& received) const;
   void remove_log(position after, position upto);
   void set_size(position at, uint64_t size);
+  void erase_in_doubt(const key_ranges& points);
   void forget_lost(const key_ranges& points);
   void save();
 

@@ -126,7 +126,7 @@ void write(byte_writer& out, vnode_id vnode, const log_message& x) {
 
 void read(byte_reader& in, log_message& x) {
   auto what = in.u8();
-  if (what > static_cast<uint8_t>(log_message::kind::fetched))
+  if (what > static_cast<uint8_t>(log_message::kind::pooled))
     return in.fail();
   x.what = static_cast<log_message::kind>(what);
   x.vnode.bucket = in.be16();

@@ -116,6 +116,8 @@ struct log_message {
     copy_answer = 14,
     fetch = 15,   ///< Asks for the records in `lost`, for a log with these `runs`. Since first_with_damaged_vnodes.
     fetched = 16, ///< The `states` are all records in `lost`, as of the entry `at`. A whole log ends at `until`.
+    pool = 17,    ///< Asks for whatever the receiver stores in `lost`, also in doubt.
+    pooled = 18,  ///< The `states` are those records in `lost`.
   };
   struct logged {
     position at;

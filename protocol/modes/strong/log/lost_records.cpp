@@ -7,9 +7,6 @@
 
 namespace crema::protocol::strong {
 
-namespace {
-
-/// The part of `ranges` that the log has not changed after `since`. Empty if the log cannot tell.
 key_ranges unchanged_since(const log_copy& copy, position since, key_ranges ranges) {
   if (since < copy.trimmed() || !copy.runs().contains(since))
     return {};
@@ -27,8 +24,6 @@ key_ranges unchanged_since(const log_copy& copy, position since, key_ranges rang
   });
   return ranges;
 }
-
-} // namespace
 
 size_t read_lost_records(log_store& store, const key_ranges& wanted, size_t bytes_max, log_message& page) {
   constexpr size_t step_bytes = 32; // A gap or an empty range is work too.
@@ -67,15 +62,14 @@ log_message ask_for_lost_records(const log_copy& own) {
   return question;
 }
 
-std::optional<log_message> give_lost_records(const log_copy& own, log_store& store, const log_message& question,
-                                             size_t bytes_max) {
-  auto common = own.runs().common(question.runs);
-  if (!common || !own.is_explained_by(question.runs))
-    return std::nullopt;
-  auto wanted = question.lost;
-  wanted.remove(own.lost());
+log_message give_lost_records(const log_copy& own, log_store& store, const log_message& question, size_t bytes_max) {
   log_message answer;
   answer.what = log_message::kind::fetched;
+  auto common = own.runs().common(question.runs);
+  if (!common || !own.is_explained_by(question.runs))
+    return answer;
+  auto wanted = question.lost;
+  wanted.remove(own.lost());
   answer.at = common;
   read_lost_records(store, unchanged_since(own, *common, std::move(wanted)), bytes_max, answer);
   if (own.has_whole_log())

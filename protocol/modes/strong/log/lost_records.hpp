@@ -20,11 +20,13 @@ size_t read_lost_records(log_store& store, const key_ranges& wanted, size_t byte
 
 class log_copy;
 
+/// The part of `ranges` that the log has not changed after `since`. Empty if the log cannot tell.
+key_ranges unchanged_since(const log_copy& copy, position since, key_ranges ranges);
+
 /// The question of a damaged primary.
 log_message ask_for_lost_records(const log_copy& own);
-/// @returns nothing if the two logs cannot be compared.
-std::optional<log_message> give_lost_records(const log_copy& own, log_store& store, const log_message& question,
-                                             size_t bytes_max);
+/// The answer has no `at` if the two logs cannot be compared.
+log_message give_lost_records(const log_copy& own, log_store& store, const log_message& question, size_t bytes_max);
 /// @returns false if the answer has brought nothing.
 bool take_lost_records(log_copy& own, const log_message& answer);
 

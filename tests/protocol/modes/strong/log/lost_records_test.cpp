@@ -20,8 +20,7 @@ struct replica {
   /// @returns the number of pages that have brought something.
   size_t fetch_from(replica& other, size_t page_bytes = 1000) {
     for (size_t pages = 0;; ++pages)
-      if (auto answer = give_lost_records(other.copy, other.store, ask_for_lost_records(copy), page_bytes);
-          !answer || !take_lost_records(copy, *answer))
+      if (!take_lost_records(copy, give_lost_records(other.copy, other.store, ask_for_lost_records(copy), page_bytes)))
         return pages;
   }
 
