@@ -1,6 +1,7 @@
 #include "storage/copied_blobs.hpp"
 
-#include "storage/files.hpp"
+#include "storage/damaged_reader.hpp"
+#include "storage/file_holes.hpp"
 #include "storage/record_file.hpp"
 
 #include <fcntl.h>
@@ -34,24 +35,23 @@ uint64_t size_if_passed(const descriptor& file, uint64_t offset, const std::stri
   return key && *key < next ? blob_header_bytes + key_bytes + little_endian(header->substr(8, 8)) : 0;
 }
 
-bool punch_hole(const std::string& path, uint64_t offset, uint64_t size) {
-  descriptor file{::open(path.c_str(), O_WRONLY | O_CLOEXEC)};
-  return file.valid() && ::fallocate(file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
-                                     static_cast<off_t>(size)) == 0;
-}
-
 } // namespace
 
 copied_blobs::copied_blobs(database& original) : directory_(original.path + "/") {
   rocksdb::ColumnFamilyMetaData data;
   original.db->GetColumnFamilyMetaData(original.families[cf_data], &data);
   for (const auto& x : data.blob_files)
-    if (auto name = std::filesystem::path{x.blob_file_name}.filename().string();
-        punch_hole(directory_ + name, x.blob_file_size, 1)) { // Behind its end, this only tests for support.
+    if (auto name = std::filesystem::path{x.blob_file_name}.filename().string(); can_punch_holes(directory_ + name))
       offsets_.emplace(name, blob_file_header_bytes);
-      bytes_ += x.blob_file_size;
-      largest_bytes_ = std::max(largest_bytes_, x.blob_file_size);
-    }
+}
+
+uint64_t copied_blobs::freed_bytes() const {
+  auto all = *this;
+  all.pass(damaged_reader::after_all_keys());
+  uint64_t sum = 0;
+  for (const auto& [name, offset] : all.offsets_)
+    sum += offset;
+  return sum;
 }
 
 void copied_blobs::pass(const std::string& next) {
@@ -64,9 +64,9 @@ void copied_blobs::pass(const std::string& next) {
 
 result<void> copied_blobs::free_passed() const {
   for (const auto& [name, offset] : offsets_)
-    if (offset > blob_file_header_bytes &&
-        !punch_hole(directory_ + name, blob_file_header_bytes, offset - blob_file_header_bytes))
-      return fail(system_error(directory_ + name, "free its copied values").error);
+    if (offset > blob_file_header_bytes)
+      if (auto code = punch_hole(directory_ + name, blob_file_header_bytes, offset - blob_file_header_bytes))
+        return fail(directory_ + name + ": cannot be freed: " + code.message());
   return {};
 }
 

@@ -18,11 +18,10 @@ public:
   /// Has no files if the file system cannot punch holes.
   explicit copied_blobs(database& original);
 
-  uint64_t bytes() const { return bytes_; }
-  /// The size of the largest file. Nothing is freed behind a record whose header is damaged.
-  uint64_t largest_bytes() const { return largest_bytes_; }
+  /// The bytes that will be freed. It reads the header of each record.
+  uint64_t freed_bytes() const;
 
-  /// Moves past the records whose keys are below `next`.
+  /// Moves past the records whose keys are below `next`, but not past one whose header is damaged.
   void pass(const std::string& next);
   /// Frees the passed records. The result of encode() must be on disk by then, because it can no longer be derived.
   result<void> free_passed() const;
@@ -34,7 +33,6 @@ public:
 private:
   std::string directory_;
   std::map<std::string, uint64_t, std::less<>> offsets_; // By the name of the file.
-  uint64_t bytes_ = 0, largest_bytes_ = 0;
 };
 
 } // namespace crema::storage

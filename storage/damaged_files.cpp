@@ -1,5 +1,6 @@
 #include "storage/damaged_files.hpp"
 
+#include "storage/ballast.hpp"
 #include "storage/files.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/write_witness.hpp"
@@ -105,6 +106,7 @@ bool is_set_aside_folder(const std::string& name) { return name == "damaged" || 
 result<damaged_files> measure_damaged_files(const std::string& directory) {
   return with_file_errors([&]() -> result<damaged_files> {
     discard_unfinished_copy(directory);
+    release_ballast(directory + "/db"); // The repaired database gets a new one.
     auto space = fs::space(directory);
     damaged_files found{fs::exists(directory + "/db"),
                         fs::exists(directory + finished_copy) || fs::exists(directory + unfinished_copy),

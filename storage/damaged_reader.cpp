@@ -5,6 +5,8 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/table_properties.h>
 
+#include <set>
+
 namespace crema::storage {
 
 namespace {
@@ -48,8 +50,7 @@ rocksdb::Status damaged_reader::walk(const std::string& first, const std::string
   // A seek reads the first block of each file of level 0, even of one that begins behind the end.
   options.table_filter = [&](const rocksdb::TableProperties& x) {
     auto file = files_.find(x.orig_file_number);
-    return only_file_ != 0 ? x.orig_file_number == only_file_
-                           : file == files_.end() || file->second.begin()->first < end;
+    return (file == files_.end() || file->second.begin()->first < end) && (!reads_ || reads_(x.orig_file_number));
   };
   rocksdb::Status fault;
   std::unique_ptr<rocksdb::Iterator> it;
@@ -110,30 +111,32 @@ std::string damaged_reader::end_of_damage(const std::string& bad) const {
   return high;
 }
 
-void damaged_reader::visit_keys_of_files(const key_ranges& within, size_t per_vnode_max,
-                                         const std::function<void(std::string_view key)>& visit) const {
-  auto one = *this;
+void damaged_reader::walk_around_damage(const std::string& first, const std::string& end, const visitor& visit) const {
+  std::map<uint64_t, key_ranges> damaged; // By the number of the file.
+  std::set<std::string> bounds{end};
+  auto part = *this;
   for (const auto& [number, spanned] : files_)
-    for (const auto& [first, end] : within.common_with(spanned)) {
-      one.only_file_ = number;
-      std::string next = first, vnode;
-      size_t visited = 0;
-      auto take = [&](std::string_view key, std::string_view) {
-        visited = key.substr(0, vnode_prefix_bytes) == vnode ? visited + 1 : 1;
-        vnode = key.substr(0, vnode_prefix_bytes);
-        visit(key);
-        next = visited < per_vnode_max ? std::string{key} + '\0' : prefix_end(vnode).value_or(after_all_keys());
-        return visited < per_vnode_max;
+    for (const auto& [next, last] : spanned.common_with({first, end})) {
+      part.reads_ = [only = number](uint64_t file) { return file == only; };
+      auto at = next;
+      auto pass = [&at](std::string_view key, std::string_view) {
+        at.assign(key).push_back('\0');
+        return true;
       };
-      while (next < end) {
-        auto is_sound = one.walk(std::string{next}, end, take).ok();
-        if (is_sound && visited < per_vnode_max)
-          break;
-        if (!is_sound)
-          next = std::max(one.find_damage(next, end, take).second, next);
-        visited = 0;
+      while (at < last && !part.walk(std::string{at}, last, pass).ok()) {
+        auto [began, ended] = part.find_damage(at, last, pass);
+        at = ended > at ? std::min(ended, last) : last;
+        damaged[number].add(began, at);
+        bounds.insert({began, at});
       }
     }
+  auto from = first;
+  part.reads_ = [&](uint64_t file) { return !damaged[file].contains(from); };
+  for (const auto& bound : bounds) {
+    if (from < bound)
+      part.walk(from, bound, visit).PermitUncheckedError(); // The range counts as lost in any case.
+    from = bound;
+  }
 }
 
 } // namespace crema::storage

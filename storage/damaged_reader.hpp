@@ -11,6 +11,8 @@
 
 namespace crema::storage {
 
+inline bool is_unreadable(const rocksdb::Status& s) { return s.IsCorruption() || s.IsPathNotFound(); }
+
 class damaged_reader {
 public:
   using visitor = std::function<bool(std::string_view key, std::string_view value)>;
@@ -31,10 +33,8 @@ public:
     return find_damage(first, after_all_keys(), visit);
   }
 
-  /// Visits the keys that single table files show in these ranges, up to `per_vnode_max` for each file and vnode. Only
-  /// a lookup can tell whether a damaged file has a newer record of such a key.
-  void visit_keys_of_files(const key_ranges& within, size_t per_vnode_max,
-                           const std::function<void(std::string_view key)>& visit) const;
+  /// Visits the entries that the other files hold in a damaged range. A damaged file may have newer records of them.
+  void walk_around_damage(const std::string& first, const std::string& end, const visitor& visit) const;
 
 private:
   rocksdb::Status walk(const std::string& first, const std::string& end, const visitor& visit) const;
@@ -43,8 +43,8 @@ private:
 
   database& db_;
   rocksdb::ColumnFamilyHandle* family_;
-  std::map<uint64_t, key_ranges> files_; // The keys that each table file spans, by its number.
-  uint64_t only_file_ = 0;               // 0: all are read.
+  std::map<uint64_t, key_ranges> files_;     // The keys that each table file spans, by its number.
+  std::function<bool(uint64_t file)> reads_; // Empty: all files are read.
 };
 
 } // namespace crema::storage

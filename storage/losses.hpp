@@ -9,7 +9,7 @@
 
 namespace crema::storage {
 
-/// Ranges of stored keys (keys.hpp) that could not be read. The store holds nothing in them.
+/// Ranges of stored keys (keys.hpp) that could not be read. Records that the store holds in them may be outdated.
 struct database_losses {
   key_ranges data, log, due_entries;
 };

@@ -7,6 +7,8 @@
 #include <rocksdb/status.h>
 #include <rocksdb/version.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #define CREMA_ROCKSDB_VERSION (ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR)
@@ -36,6 +38,12 @@ public:
     if (!outcome.ok() && innermost_ != nullptr && innermost_->fault_.ok())
       innermost_->fault_ = outcome;
   }
+  static void report_offset(uint64_t offset) {
+    if (innermost_ != nullptr)
+      innermost_->lowest_offset_ = std::min(innermost_->lowest_offset_, offset);
+  }
+  /// The lowest offset at which a file was read.
+  uint64_t lowest_offset() const { return lowest_offset_; }
   static rocksdb::Status fault() { return innermost_ != nullptr ? innermost_->fault_ : rocksdb::Status{}; }
   static bool verifies_blocks() { return CREMA_ROCKSDB_VERSION < 807 && covers(call::iterator_step); }
   /// True if a table file that cannot be opened must fail in the table factory and not earlier (table_check.cpp).
@@ -48,6 +56,7 @@ private:
   read_watch* outer_;
   rocksdb::Status& fault_;
   call call_;
+  uint64_t lowest_offset_ = UINT64_MAX;
 };
 
 /// Calls `read`, and returns the first error below RocksDB or else RocksDB's own status.

@@ -14,6 +14,7 @@ namespace crema::storage {
 namespace {
 
 constexpr size_t record_block_bytes = 32 << 10, fragment_header_bytes = 7;
+constexpr char whole_type = 1, first_type = 2, middle_type = 3, last_type = 4;
 
 struct fragment {
   std::string_view payload;
@@ -21,15 +22,34 @@ struct fragment {
 };
 
 std::optional<fragment> take_fragment(protocol::byte_reader& block) {
-  constexpr char whole = 1, first = 2, last = 4;
   auto checksum = little_endian(block.raw(4));
   auto body = block.raw(1 + little_endian(block.raw(2)));
   if (!block.ok() || masked_crc32c(body) != checksum)
     return std::nullopt;
-  return fragment{body.substr(1), body[0] == whole || body[0] == first, body[0] == whole || body[0] == last};
+  return fragment{body.substr(1), body[0] == whole_type || body[0] == first_type,
+                  body[0] == whole_type || body[0] == last_type};
 }
 
 } // namespace
+
+void append_record(std::string& file, std::string_view record) {
+  auto append_number = [&file](uint64_t number, size_t bytes) {
+    for (; bytes > 0; --bytes, number >>= 8)
+      file.push_back(static_cast<char>(number));
+  };
+  auto block_left = [&file] { return record_block_bytes - file.size() % record_block_bytes; };
+  for (auto is_first = true; is_first || !record.empty(); is_first = false) {
+    if (block_left() < fragment_header_bytes)
+      file.append(block_left(), '\0');
+    auto payload = record.substr(0, block_left() - fragment_header_bytes);
+    record.remove_prefix(payload.size());
+    auto type = record.empty() ? (is_first ? whole_type : last_type) : (is_first ? first_type : middle_type);
+    auto body = std::string(1, type).append(payload);
+    append_number(masked_crc32c(body), 4);
+    append_number(payload.size(), 2);
+    file += body;
+  }
+}
 
 uint32_t masked_crc32c(std::string_view bytes) {
   static const auto factory = rocksdb::GetFileChecksumGenCrc32cFactory();

@@ -21,6 +21,9 @@ struct records_read {
 /// Visits the records before the first flaw, until `visit` returns false.
 records_read read_records(const std::string& path, const std::function<bool(std::string_view)>& visit);
 
+/// Adds a record to the bytes of such a file.
+void append_record(std::string& file, std::string_view record);
+
 /// The checksum of a fragment, over its type and its payload.
 uint32_t masked_crc32c(std::string_view bytes);
 

@@ -1,6 +1,7 @@
 // Copies all that can be read of a damaged database into a new one (docs/internals/damage.md).
 //
 // Invariant: outside the ranges that the vnodes' records name as lost, the copy holds exactly what the original held.
+// Inside them it holds the newest records that could be read, except in crdt buckets.
 #pragma once
 
 #include "storage/losses.hpp"
@@ -16,7 +17,7 @@ struct sound_copy {
 
 struct copy_terms {
   rocksdb_options options;
-  /// Set if the disk cannot hold both databases: the free bytes. The copy then frees the table files and large
+  /// Set if the disk cannot hold both databases: the free bytes. The copy then frees the blocks and large
   /// values that it has passed, and fails beforehand if even that needs more room.
   std::optional<uint64_t> room{};
   std::function<bool()> goes_on = [] { return true; }; ///< The copy fails once this returns false.

@@ -72,6 +72,7 @@ public:
         (result->size() != size || !is_sound_block(result->ToStringView())))
       s = IOStatus::Corruption("block checksum mismatch", path_ + " offset " + std::to_string(offset));
     read_watch::report(s);
+    read_watch::report_offset(offset);
     return s;
   }
 

@@ -79,9 +79,9 @@ def run_tool(node, *words):
 
 
 class RepairCase(ClusterCase):
-    def fill(self, node, db=0):
+    def fill(self, node, db=0, values=VALUES):
         with node.client(db=db) as client:
-            wait_until(lambda: all(x == "OK" for x in client.pipeline([("SET", *x) for x in VALUES.items()])), HEALS, "writes succeed")
+            wait_until(lambda: all(x == "OK" for x in client.pipeline([("SET", *x) for x in values.items()])), HEALS, "writes succeed")
 
     def filled(self, buckets, size=3, **options):
         cluster = self.cluster(size, buckets=buckets, partitions=16, **options)
@@ -91,12 +91,12 @@ class RepairCase(ClusterCase):
         wait_until(lambda: all(map(is_level, cluster)), HEALS, "all replicas are level")
         return cluster
 
-    def wait_repaired(self, node, times=1, dbs=(0,)):
+    def wait_repaired(self, node, times=1, dbs=(0,), values=VALUES):
         wait_until(lambda: node.ready() and incidents(node, node.status()["node"])["repairs_24h"] == times and is_level(node) and
                    not incidents(node, node.status()["node"])["damage"], HEALS, f"{node.name} has been repaired {times} times")
         for db in dbs:
             with node.client(db=db) as client:
-                self.assertEqual(client.pipeline([("GET", key) for key in VALUES]), list(VALUES.values()))
+                self.assertEqual(client.pipeline([("GET", key) for key in values]), list(values.values()))
 
     def wait_out(self, node, observer, words):
         wait_until(lambda: node.check_runs() or words in incidents(observer, node.name)["damage"], HEALS, f"the status says {words!r}")
@@ -149,6 +149,55 @@ class SelfRepair(RepairCase):
                 wait_until(has_read_all, HEALS, "all keys are served")
             self.fill(first)
             self.assertGreater(sum(incidents(first, node.name)["repairs_24h"] for node in (first, second)), 0)
+
+    def test_three_nodes_that_have_lost_different_table_files_serve_every_key(self):
+        for buckets in STRONG, EVENTUAL_AND_CAUSAL:
+            cluster = self.filled(buckets)
+            values, dbs = dict(VALUES), [bucket["db"] for bucket in buckets]
+            for number, node in enumerate(cluster):  # Each node will lose the file with its round of writes.
+                stop_with_table_files(node).start().wait_ready()
+                written = {f"{name}-{i}": os.urandom(500) for name in ("key", node.name) for i in range(number, 150, 3)}
+                for db in dbs:
+                    self.fill(node, db, written)
+                values.update(written)
+                self.assertEqual(node.ctl("sync-point").returncode, 0)
+                wait_until(lambda: all(map(is_level, cluster)), HEALS, "all replicas are level")
+                node.doomed = written[f"key-{number}"][100:140]
+                stop_with_table_files(node).start().wait_ready()
+                wait_until(lambda: all(map(is_level, cluster)), HEALS, "all replicas are level")
+            for node in cluster:
+                node.terminate()
+            for node in cluster:
+                [file] = [x for x in data_of(node).glob("db/*.sst") if node.doomed in x.read_bytes()]
+                file.unlink()
+                node.start()
+            for node in cluster:
+                self.wait_repaired(node, dbs=dbs, values=values)
+            self.assertIn("Acknowledged writes may be lost in", "".join(node.log_text() for node in cluster))
+
+    def test_two_nodes_repair_themselves_on_nearly_full_disks(self):
+        disks.own_mounts(self)
+        small = [disks.Disk(self, self.directory() / name, 128) for name in ("first", "second")]
+        cluster = self.filled(STRONG, each=[{"data_dir": str(x.path)} for x in small] + [{}], storage={"memtable_mb": 4})
+        values = {**VALUES, **{f"more-{i}": os.urandom(2000 if i % 20 else 9000) for i in range(15000)}}
+        self.fill(cluster["n1"], values=values)
+        wait_until(lambda: all(map(is_level, cluster)), HEALS, "all replicas are level")
+        nodes = cluster["n1"], cluster["n2"]
+        for node, disk, key in zip(nodes, small, ("key-150", "key-75")):
+            flip_bit_of(node, key)
+            (disk.path / "db/BALLAST").unlink(missing_ok=True)
+            disk.resize((shutil.disk_usage(disk.path).used >> 20) + 5)
+            file = data_of(node) / "identity.json"  # As if a read had met the block.
+            file.write_text(json.dumps({**json.loads(file.read_text()), "damage": "block checksum mismatch"}))
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            wait_until(lambda: node.check_runs() or "the damage has touched" in node.log_text(), HEALS, "the copy has ended")
+        for disk in small:
+            disk.resize(128)
+        for node in nodes:
+            self.wait_repaired(node, values=values)
+            self.assertNotIn("starts empty", node.log_text())
 
     def test_a_key_without_another_replica_costs_only_its_partition(self):
         cluster = self.filled([{"name": "scratch", "db": 0, "n": 1, "sloppy": False}], size=2)

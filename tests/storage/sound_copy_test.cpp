@@ -78,17 +78,21 @@ protected:
     bytes.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(old ^ 0x40));
   }
 
+  static std::string contents_of(const fs::path& file) {
+    std::ifstream in{file, std::ios::binary};
+    return {std::istreambuf_iterator<char>{in}, {}};
+  }
+
   void flip_stored(const fs::path& db, const std::string& part) const {
-    for (const auto& file : files()) {
-      std::ifstream in{db / file, std::ios::binary};
-      if (auto at = std::string{std::istreambuf_iterator<char>{in}, {}}.find(part); at != std::string::npos)
+    for (const auto& file : files())
+      if (auto at = contents_of(db / file).find(part); at != std::string::npos)
         return flip(db / file, at);
-    }
     ADD_FAILURE() << "the bytes are in no file";
   }
 
-  /// Expects that each key is right, or else absent and named as lost by its vnode. @returns the lost ones.
-  std::set<std::string> lost_keys() const {
+  /// Expects that each key is right, or else named as lost by its vnode. @returns the lost ones.
+  /// @param counts_doubts false: only those that do not have their right value in doubt.
+  std::set<std::string> lost_keys(bool counts_doubts = true) const {
     auto copy = open_rocksdb(directory / "copy", {}, false).opened;
     std::map<vnode_id, key_ranges> lost;
     for (const auto& [id, bytes] : copy->load_records().records)
@@ -96,8 +100,9 @@ protected:
     std::set<std::string> names;
     for (const auto& [at, object] : model) {
       auto is_lost = lost[at.first].contains(protocol::point_of(protocol::key_tag, at.second));
-      EXPECT_TRUE(copy->get(at.first, at.second).object.value_or("") == (is_lost ? "" : object)) << at.second;
-      if (is_lost)
+      auto is_right = copy->get(at.first, at.second).object.value_or("") == object;
+      EXPECT_TRUE(is_lost || is_right) << at.second;
+      if (is_lost && (counts_doubts || !is_right))
         names.insert(std::to_string(at.first.partition) + at.second);
     }
     return names;
@@ -129,6 +134,44 @@ TEST_F(SoundCopy, ABadBlockCostsOnlyItsKeys) {
     EXPECT_EQ(lost.count("2" + key), 1U);
     EXPECT_LE(lost.size(), lost_max);
   }
+}
+
+TEST_F(SoundCopy, ADamagedFileCostsNoRecordOfTheOthers) {
+  auto older = files();
+  change([this](write_batch& batch) {
+    for (uint16_t p : {0, 2})
+      put(batch, {1, p}, name(150), 100);
+  });
+  change([](write_batch&) {});
+  auto remove_newest = [&](const fs::path& db) {
+    for (const auto& file : files())
+      if (std::count(older.begin(), older.end(), file) == 0)
+        fs::remove(db / file);
+  };
+  auto flip_newest = [this](const fs::path& db) { flip_stored(db, model[{{1, 0}, name(150)}].substr(50, 30)); };
+  for (const auto& harm : {std::function{remove_newest}, std::function{flip_newest}}) {
+    auto made = copy_after(harm);
+    ASSERT_TRUE(made) << made.error().text;
+    EXPECT_EQ(made->damaged_vnodes, 3U) << "the last vnode is behind the file";
+    EXPECT_EQ(lost_keys(false), (std::set{"0" + name(150), "2" + name(150)}));
+  }
+}
+
+TEST_F(SoundCopy, ADroppedVnodeDoesNotReturnWithoutTheFileThatDroppedIt) {
+  change([this](write_batch& batch) {
+    protocol::vnode_record dropped;
+    dropped.role = protocol::vnode_role::none;
+    batch.drop_vnode({1, 1});
+    batch.save_record({1, 1}, protocol::encode(dropped));
+    put(batch, {1, 1}, name(0), 100); // It marks the file.
+  });
+  change([](write_batch&) {});
+  ASSERT_TRUE(copy_after([&](const fs::path& db) {
+    for (const auto& file : files())
+      if (contents_of(db / file).find(model[{{1, 1}, name(0)}].substr(50, 30)) != std::string::npos)
+        fs::remove(db / file);
+  }));
+  EXPECT_FALSE(open_rocksdb(directory / "copy", {}, false).opened->get({1, 1}, name(5)).object);
 }
 
 TEST_F(SoundCopy, ALoggedWriteInTheRangeOfABadBlockIsKept) {
@@ -175,8 +218,9 @@ TEST_F(SoundCopy, WithoutRoomItConsumesTheOriginalAndSurvivesInterruptions) {
   EXPECT_FALSE(has_consumed_original(directory / "copy"));
 
   terms.room = UINT64_MAX;
+  terms.options.memtable_bytes = 8 << 10;
   size_t steps = 0, interruptions = 0;
-  terms.goes_on = [&steps] { return ++steps % 4 != 0; };
+  terms.goes_on = [&steps] { return ++steps % 16 != 0; };
   for (auto made = copy_after(harm); !made; made = copy_sound_data(directory / "db", directory / "copy", terms))
     ASSERT_LT(++interruptions, 100U) << made.error().text;
   EXPECT_GE(interruptions, 2U);
@@ -205,7 +249,7 @@ TEST_F(SoundCopy, WithoutRoomItFreesLargeValuesAsItCopiesThem) {
   terms.options.memtable_bytes = 64 << 10;
   terms.room = keys * value_bytes / 2;
   size_t steps = 0, interruptions = 0;
-  terms.goes_on = [&steps] { return ++steps % 20 != 0; };
+  terms.goes_on = [&steps] { return ++steps % 50 != 0; };
   auto part = model[{{1, 2}, name(150)}].substr(50, 30);
   for (auto made = copy_after([&](const fs::path& db) { flip_stored(db, part); }); !made;
        made = copy_sound_data(directory / "db", directory / "copy", terms))
