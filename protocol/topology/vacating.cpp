@@ -44,6 +44,7 @@ struct vacating_attempt {
   std::optional<topology_step> step{};    ///< None if it would change nothing.
   std::map<node_id, std::string> stuck{}; ///< As in vnode_moves.
   size_t stuck_copies = 0;                ///< Those that stay with absent members.
+  std::multiset<node_id> relieved{};      ///< As in vnode_moves.
 };
 
 class vacating_planner {
@@ -160,24 +161,35 @@ private:
     return all;
   }
 
-  /// Adds all candidates to the attempt, or else one by one, those that have been absent longest first.
+  /// Adds all candidates to the attempt, or else one by one, those that have been absent longest first. A member keeps
+  /// its state and its vote if none of its copies can move, unless vacating it lets other copies move (rule V3).
   vacating_attempt with_most_of(std::vector<node_id> candidates, vacating_attempt best) {
-    auto adopts = [&](const std::vector<node_id>& more) {
+    auto adopts = [&](const std::vector<node_id>& more, bool may_only_help) {
       auto all = best.members;
       all.insert(more.begin(), more.end());
       auto tried = attempt(all, stand_ins_for(all));
+      auto helps = may_only_help && tried.relieved.size() > best.relieved.size();
+      for (auto node : more)
+        if (!helps && tried.stuck.count(node) > 0 && tried.relieved.count(node) == 0)
+          tried.obstacle = tried.stuck.at(node);
       if (tried.obstacle.empty()) {
         best = std::move(tried);
         return true;
       }
-      out_.notes[more.front()] = "is not vacated: " + tried.obstacle;
+      if (more.size() == 1)
+        out_.notes[more.front()] = "is not vacated: " + tried.obstacle;
       return false;
     };
     std::stable_sort(candidates.begin(), candidates.end(),
                      [this](node_id a, node_id b) { return time_left(a) < time_left(b); });
-    if (candidates.size() < 2 || !adopts(candidates))
-      for (auto node : candidates)
-        adopts({node});
+    if (candidates.size() > 1 && adopts(candidates, false))
+      return best;
+    std::vector<node_id> left;
+    for (auto node : candidates)
+      if (!adopts({node}, true))
+        left.push_back(node);
+    if (left.size() > 1)
+      adopts(left, true);
     return best;
   }
 
@@ -207,11 +219,12 @@ private:
     auto given = facts_for_moves(after, absent);
     auto table = fill_vacant_places(after, given.room, facts_.plan.bytes, stand_ins);
     auto moves = choose_moves(after, table, std::move(given), facts_.plan.bytes);
-    result.obstacle = obstacle_in_moves(absent, table, moves);
+    result.obstacle = obstacle_in_moves(table, moves);
     for (const auto& [vnode, row] : moves.kept)
       result.stuck_copies +=
           static_cast<size_t>(std::count_if(row.begin(), row.end(), [this](node_id x) { return is_absent(x); }));
     result.stuck = std::move(moves.stuck);
+    result.relieved = std::move(moves.relieved);
     if (!result.obstacle.empty() || (absent.empty() && moves.kept == (now_.joint() ? now_.kept_beside : now_.kept)))
       return result;
     after.next = std::move(table);
@@ -271,12 +284,7 @@ private:
     });
   }
 
-  /// A member keeps its state and its vote if none of its copies can move.
-  std::string obstacle_in_moves(const std::set<node_id>& absent, const ring_table& table,
-                                const vnode_moves& moves) const {
-    for (auto node : absent)
-      if (moves.stuck.count(node) > 0 && moves.relieved.count(node) == 0)
-        return moves.stuck.at(node);
+  std::string obstacle_in_moves(const ring_table& table, const vnode_moves& moves) const {
     if (std::any_of(table.begin(), table.end(), [](const auto& row) { return row.empty(); }))
       return "it is the last node of its group";
     if (!moves.kept.empty() && !facts_.too_old_for_parts.empty())

@@ -29,7 +29,10 @@ public:
         owners_(x.owners_of(partition, b)), running_(owners_to_be(x, {b.id, partition})) {
     auto departs = [&x](node_id node) { return x.find(node)->departs(); };
     auto is_vacated = [&x](node_id node) { return x.is_vacated(node); };
-    must_move_ = (x.joint() && b.other) || std::any_of(owners_.begin(), owners_.end(), departs) ||
+    auto zones_of = [&](const owner_row& row) { return owners_by_zone(row, numbers_.n, x.members); };
+    must_move_ = (x.joint() && b.other) ||
+                 (numbers_.zones.n_per_zone != 0 && zones_of(owners_) != zones_of(running_)) ||
+                 std::any_of(owners_.begin(), owners_.end(), departs) ||
                  (facts.has_ordered_moves && !have_same_nodes(owners_, running_) &&
                   std::none_of(owners_.begin(), owners_.end(), is_vacated));
   }

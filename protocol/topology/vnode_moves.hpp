@@ -23,7 +23,7 @@ struct move_facts {
 
 struct vnode_moves {
   kept_rows kept;                       ///< The exceptions to the table.
-  std::set<node_id> relieved;           ///< The vacated members that lose a copy by these moves.
+  std::multiset<node_id> relieved;      ///< The vacated members, once for each copy that these moves take from them.
   std::map<node_id, std::string> stuck; ///< The vacated members that keep one, with the first reason.
   std::string first_exception{};        ///< The reason for the first of `kept`.
 };

@@ -463,6 +463,15 @@ TEST(Vacating, GivesTheVoteBackAtOnceAndTakesItAgain) {
   EXPECT_FALSE(c.now.members[5].votes());
 }
 
+TEST(Vacating, VacatesAMemberWhoseCopiesStayIfThatLetsOthersMove) {
+  cluster c{6, 1, {5, 1, 1}};
+  c.now.owners.assign(c.now.partitions(), {node_id{0}, node_id{1}, node_id{2}, node_id{4}, node_id{5}});
+  c.down = {4, 5};
+  ASSERT_TRUE(c.pass(7)) << c.note(4);
+  c.finish();
+  EXPECT_EQ(c.live_copies(0), 4U);
+}
+
 TEST(Vacating, GivesNoVoteToAMemberThatOnlyAMinorityHears) {
   cluster c{5};
   c.vacate(4);
