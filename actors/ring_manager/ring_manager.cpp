@@ -379,6 +379,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       [self](const peer_linked& x) {
         auto& s = self->state;
         s.peers[x.node] = {x.handles.ring_manager, x.version};
+        s.vacating.watch->on_linked(x.node, s.now());
         note_version(s, x.node, x.version);
         s.send(x.node, want_newer(s)); // It may not take this node for a peer, and tell it nothing by itself.
       },

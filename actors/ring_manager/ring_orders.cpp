@@ -207,7 +207,8 @@ protocol::force_given given_to_force(const ring_manager_state& st) {
   result.plan = given(st);
   result.reachable.insert(st.env->self);
   for (const auto& [node, peer] : st.peers)
-    result.reachable.insert(node);
+    if (!st.vacating.watch->has_fallen_silent(node, st.now()))
+      result.reachable.insert(node);
   auto failed_lately = st.orders.lacked_majority_within(std::chrono::minutes{5}, st.now());
   for (const auto& m : st.ring().members) {
     auto runs_with = result.plan.directories.find(m.id);
@@ -349,7 +350,10 @@ nlohmann::json outcome_json(const ring_manager_state& st, const protocol::agreem
     return error_json(
         fmt::format("{}, the change may still happen: see `crema ctl status`{}", phrase::outcome_unknown, missing));
   case result::busy:
-    return error_json("another change is being agreed on: try again");
+    return error_json(st.orders.lacked_majority()
+                          ? "another change is being agreed on, and finds no majority of the members: try again when "
+                            "they are back, or see `crema ctl force-epoch --help`"
+                          : "another change is being agreed on: try again");
   case result::disk_failed:
     return error_json(st.env->name + " cannot write to its disk");
   default:

@@ -72,7 +72,8 @@ void watch_absences(ring_manager_self self) {
   if (!outlook.step)
     st.vacating.due.reset();
   // Old reports may be what blocks a plan, or may hide that a move cannot end.
-  auto needs_reports = outlook.is_blocked || (st.ring().joint() && !st.vacating.notes.empty());
+  auto needs_reports =
+      outlook.is_blocked || (st.ring().joint() && (!st.vacating.notes.empty() || protocol::has_open_moves(st.ring())));
   auto is_due = outlook.step ? st.vacating.due.waited(st.now()) >= turn(st)
                              : needs_reports && st.now() >= st.vacating.surveyed + survey_interval + 10 * turn(st);
   if (!is_due || st.found_no_majority_just_now())

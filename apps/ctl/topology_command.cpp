@@ -198,9 +198,12 @@ int change_job(const ctl_options& options, const char* word,
 int cancel(const ctl_options& options) {
   return change_job(options, "CANCEL", [&options](const nlohmann::json& before) -> std::string {
     const auto& sharding = field_in(before, "sharding");
-    if (!sharding.is_object() || (options.job && *options.job != number_in(sharding, "id")))
-      return "cancelled, the previous owners are restored";
-    return "cancelled, bucket " + harmless(text_in(sharding, "bucket")) + " stays in one partition";
+    if (sharding.is_object() && (!options.job || *options.job == number_in(sharding, "id")))
+      return "cancelled, bucket " + harmless(text_in(sharding, "bucket")) + " stays in one partition";
+    auto after = topology_order_at(options, {"SHOW"});
+    return after && !member_change_in(after->tree).is_object()
+               ? "cancelled, the previous owners are restored"
+               : "cancelled; `crema ctl jobs --watch` shows when the previous owners are restored";
   });
 }
 
@@ -264,7 +267,14 @@ public:
   }
 
 private:
-  bool runs() const { return field_in(now_, "job").is_object() && number_in(now_["job"], "id") == id_; }
+  /// A later job, such as a vacating, can begin while a member of this one still hands over its data.
+  bool runs() const {
+    const auto& members = field_in(now_, "members");
+    return field_in(now_, "job").is_object() &&
+           (number_in(now_["job"], "id") == id_ ||
+            (settling_ && std::any_of(members.begin(), members.end(),
+                                      [](const auto& m) { return text_in(m, "state") == "leaving"; })));
+  }
 
   /// A node that is being restarted is waited for. @returns false, and says why, if it takes too long.
   bool ask_again() {

@@ -45,7 +45,14 @@ public:
   void on_heartbeat(node_id from, std::vector<node_id> reaches, fitness state, time now) {
     heartbeats_[from] = {std::move(reaches), state, now};
   }
+  /// A link alone does not make a peer present, but its silence is measured from here.
+  void on_linked(node_id peer, time now) { heartbeats_.insert({peer, {{}, fitness::slow, now}}); }
   void on_unlinked(node_id peer) { heartbeats_.erase(peer); }
+  /// True if the peer is linked, but its heartbeats have stopped.
+  bool has_fallen_silent(node_id peer, time now) const {
+    auto last = heartbeats_.find(peer);
+    return last != heartbeats_.end() && now - last->second.at > silence_max_;
+  }
   /// As of the last update.
   bool is_absent(node_id node) const { return seen_.absent_for.count(node) > 0; }
   /// Restarts the times of the members whose state or data directory has changed, as after a `cancel`.

@@ -174,6 +174,9 @@ std::set<vnode_id> owned_but_not_in(const ring& now, node_id node, const std::ve
 member_doubts doubts_about(const ring& now, const topology_state& state,
                            const std::map<node_id, const size_report*>& reports) {
   member_doubts doubts;
+  for (const auto& [vnode, roles] : now.roles)
+    if (reports.count(roles.primary) > 0)
+      doubts.uncounted.insert(vnode);
   for (const auto& m : now.members) {
     auto report = reports.find(m.id);
     auto directory = state.directories.find(m.id);
@@ -183,6 +186,9 @@ member_doubts doubts_about(const ring& now, const topology_state& state,
       continue;
     }
     doubts.incomplete[m.id] = owned_but_not_in(now, m.id, report->second->complete);
+    for (const auto& size : report->second->vnodes)
+      if (auto roles = now.roles.find(size.vnode); roles != now.roles.end() && roles->second.primary == m.id)
+        doubts.uncounted.erase(size.vnode);
     if (auto voted = report->second->epoch_voted; voted == 0 || voted > now.epoch)
       doubts.ahead.insert(m.id);
     if (auto told = state.progress.find(m.id); m.is_vacated() && told != state.progress.end() &&

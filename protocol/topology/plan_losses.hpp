@@ -23,6 +23,8 @@ struct member_doubts {
   std::set<node_id> ahead;                          ///< They may have voted for a later epoch, or know one.
   std::set<node_id> emptied;                        ///< Vacated members that are back, and have handed over everything.
   std::set<node_id> damaged{};                      ///< They have lost keys, and confirm no copy.
+  /// The strong vnodes whose primaries have reported no size, as happens while a primary lacks keys.
+  std::set<vnode_id> uncounted{};
 };
 
 /// @param reports the answers to the survey before a plan. Those of releases up to 0.5.0 confirm no copy and no vote.

@@ -131,7 +131,10 @@ or_refused<ring> cancel_change(const ring& now, std::optional<uint64_t> job) {
                      "deleted keys (allowed: a further plan, such as the join of an empty node)"};
   }
   after.groups = now.job->groups_before;
-  return as_next_epoch(now, std::move(after));
+  after = as_next_epoch(now, std::move(after));
+  if (is_settling(after)) // Strong partitions have to move back, or the change before has not ended.
+    after.job = topology_job{after.epoch, {"cancel job " + std::to_string(now.job->id)}};
+  return after;
 }
 
 or_refused<ring> pause_change(const ring& now, bool paused, std::optional<uint64_t> job) {

@@ -114,7 +114,8 @@ private:
     out_.is_blocked = due.members.size() < overdue_.size();
     for (const auto& [node, why] : due.stuck)
       if (now_.is_vacated(node) && is_absent(node)) {
-        out_.notes[node] = "is vacated, except for the copies that cannot move: " + why + ". Start it, or remove it";
+        out_.notes[node] = std::string{is_being_vacated(now_, node) ? "is being" : "is"} +
+                           " vacated, except for the copies that cannot move: " + why + ". Start it, or remove it";
         out_.is_blocked = true;
       }
   }
@@ -257,6 +258,9 @@ private:
         for (auto vnode : vnodes)
           if (reported->second >= now_.since_of(vnode.partition)) // An older report may be about other owners.
             given.incomplete[node].insert(vnode);
+    for (auto vnode : facts_.plan.doubts.uncounted)
+      if (auto primary = now_.roles.at(vnode).primary; facts_.plan.doubts.damaged.count(primary) > 0)
+        given.incomplete[primary].insert(vnode);
     return given;
   }
 

@@ -104,6 +104,11 @@ private:
     return room != facts_.room.end() && room->second > size_;
   }
 
+  bool is_incomplete(node_id node) const {
+    auto lacks = facts_.incomplete.find(node);
+    return lacks != facts_.incomplete.end() && lacks->second.count({bucket_.id, partition_}) > 0;
+  }
+
   /// True if a full disk keeps the node from getting its copy.
   bool is_shut_out(node_id node) const {
     auto roles = ring_.roles.find({bucket_.id, partition_});
@@ -125,6 +130,8 @@ private:
     };
     if (roles != ring_.roles.end() && !has_primary(roles->second))
       return "has a partition without a primary";
+    if (roles != ring_.roles.end() && roles->second.in_sync.size() == 1 && is_incomplete(roles->second.primary))
+      return "has a partition that has lost keys to damage";
     // A primary drops a replica that is in sync only when all next owners are.
     auto can_sync = [&](node_id x) { return is_live(x) && !is_shut_out(x); };
     auto is_dropped = [&](node_id x) { return can_sync(x) && !is_in_row(row, x); };
@@ -135,10 +142,7 @@ private:
 
   template <class Live>
   std::string obstacle_in_quorums(Live is_live) const {
-    auto is_sound = [&](node_id x) {
-      auto lacks = facts_.incomplete.find(x);
-      return is_live(x) && (lacks == facts_.incomplete.end() || lacks->second.count({bucket_.id, partition_}) == 0);
-    };
+    auto is_sound = [&](node_id x) { return is_live(x) && !is_incomplete(x); };
     auto reader = [&](node_id x) { return is_live(x) ? witness::full : witness::absent; };
     auto source = [&](node_id x) { return is_live(x) && !is_sound(x) ? witness::partial : reader(x); };
     auto suffice = std::any_of(owners_.begin(), owners_.end(), is_sound) &&

@@ -17,7 +17,7 @@ struct move_facts {
   /// The members that can take copies, and the bytes that each can take.
   std::map<node_id, uint64_t> room{};
   std::set<node_id> full{};                           ///< A move under way to one of these is given up.
-  std::map<node_id, std::set<vnode_id>> incomplete{}; ///< The leaderless vnodes that their owners do not have whole.
+  std::map<node_id, std::set<vnode_id>> incomplete{}; ///< The vnodes that their owners do not have whole.
   bool has_ordered_moves = false; ///< An operator's job is under way. Only moves of vacated members are given up.
 };
 

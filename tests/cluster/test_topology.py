@@ -508,6 +508,17 @@ class Topology(ClusterCase):
             self.assertEqual(self.wrong(cluster["n2"], "key-"), [])
             cluster.stop()
 
+    def test_members_that_hang_for_good_can_be_removed_by_force(self):
+        cluster = self.cluster(3)
+        self.fill(cluster["n1"], "key-")
+        self.assertIn("it can be reached", self.ctl(cluster["n1"], "force-epoch", "remove", "n2", "n3", "--yes", code=1).stderr)
+        for name in "n2", "n3":
+            cluster[name].pause()
+        removal = json.dumps([{"remove": "n2"}, {"remove": "n3"}])
+        wait_until(lambda: "can be reached" not in str(cluster["n1"].ask("KV.TOPOLOGY", "FORCE", removal)), 20, "n1 gives them up")
+        self.ctl(cluster["n1"], "force-epoch", "remove", "n2", "n3", "--yes")
+        self.assertEqual(cluster["n1"].ask("SET", "k", "v"), "OK")
+
     def test_what_the_file_says_of_nodes_does_not_count_after_a_change(self):
         cluster = self.cluster(4)
         self.fill(cluster["n1"], "key-")

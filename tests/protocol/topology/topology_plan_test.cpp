@@ -346,7 +346,7 @@ TEST(TopologyPlan, LeavesWhoWasLeavingBeforeToLeaveWhenItIsCancelled) {
   life.plan({join_node{node_named(9)}});
   life.cancel();
   EXPECT_EQ(life.now.find("n4")->state, member_state::leaving);
-  EXPECT_FALSE(life.now.job);
+  EXPECT_EQ(life.now.job.value().changes.at(0).rfind("cancel job ", 0), 0U);
   auto state = life.given.state;
   state.progress[life.now.find("n4")->id] = {life.now.epoch, 0, 0, 1};
   EXPECT_FALSE(next_step(life.now, state));

@@ -592,6 +592,7 @@ TEST(Vacating, KeepsFormerOwnersThroughACancelAPlanAndAForcedEpoch) {
   auto planned = plan_topology(joint, {rebalance{}}, c.facts.plan);
   EXPECT_NE(std::get<refused>(planned).why.find("is not settled yet"), std::string::npos);
   c.now = std::get<ring>(cancel_change(joint));
+  EXPECT_TRUE(c.now.job) << "`crema ctl jobs` must show what is left";
   c.expect_writes_to_former_owners();
 
   force_given given{c.facts.plan, {node_id{0}, node_id{1}}, {}, [](const ring& x) { return x.epoch + 100; }};
@@ -620,6 +621,27 @@ TEST(Vacating, GivesUpTheMoveOfAStrongPartitionThatHasLostItsLastCopy) {
   c.adopt(admitted);
   c.finish();
   EXPECT_EQ(c.now.owners_of(lost.partition, c.now.buckets[0]), std::vector{node_id{1}});
+}
+
+TEST(Vacating, KeepsOnlyTheStrongPartitionsThatHaveLostKeys) {
+  cluster c{5, 1, {1, 1, 1}};
+  c.now.buckets[0].mode = bucket_mode::strong;
+  c.adopt(deal_roles(c.now).value());
+  auto owned = c.owned(0, 1);
+  c.now.next = c.now.owners;
+  c.now.job = topology_job{c.now.epoch, {"return n2"}, false, c.now.members, {}};
+  size_report report;
+  for (auto p : owned) {
+    c.now.next[p] = {node_id{2}};
+    if (p != *owned.begin())
+      report.vnodes.push_back({{0, static_cast<partition_id>(p)}, 1, 1});
+  }
+  c.facts.plan.state.directories[node_id{1}] = c.now.members[1].directory;
+  c.facts.plan.doubts = doubts_about(c.now, c.facts.plan.state, {{node_id{1}, &report}});
+  EXPECT_FALSE(c.pass(1));
+  c.facts.plan.doubts.damaged = {node_id{1}};
+  EXPECT_TRUE(c.pass(1));
+  EXPECT_EQ(c.now.kept_beside, (kept_rows{{{0, static_cast<partition_id>(*owned.begin())}, {node_id{1}}}}));
 }
 
 TEST(Vacating, LeavesTheFirstEpochToAdmitANewDisk) {
