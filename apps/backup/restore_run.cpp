@@ -217,7 +217,7 @@ bool restore_run::can_fill_in() {
 bool restore_run::can_make_exact(const nlohmann::json& status) {
   std::vector<std::string> absent;
   for (const auto& m : list_in(status, "members"))
-    if (text_in(m, "state") != "up" && !is_vacated_and_down(m))
+    if (text_in(m, "state") != "up" || m.contains("vacated")) // A vacated member keeps its data, and may return.
       absent.push_back(text_in(m, "name"));
   for (auto& step : plan_.steps) {
     if (!step.create.is_null())
@@ -228,7 +228,8 @@ bool restore_run::can_make_exact(const nlohmann::json& status) {
                                 point_->number, step.saved->name()));
     if (!step.is_strong() && !absent.empty())
       return refuse(fmt::format("bucket {} is not strong, so later keys could return from {}; nothing was changed "
-                                "(allowed: when all members are up, or --overwrite)",
+                                "(allowed: when all members are up and none is vacated, so start or remove those; or "
+                                "--overwrite)",
                                 step.into, joined(absent)));
     auto count = count_extra_keys(nodes_, step.into, list_of(step));
     if (!count)

@@ -168,6 +168,15 @@ class Exact(BackupCase):
         os.close(theirs)
         return done.returncode, os.read(ours, 1 << 16).decode()
 
+    def test_it_is_refused_while_a_member_is_vacated(self):
+        cluster = self.cluster(4, buckets=[{"name": "feed", "db": 0}], partitions=8)
+        node = cluster["n1"]
+        self.assertEqual(node.ask("CONFIG", "SET", "vacate-after-s", 5), "OK")
+        self.crema(cluster, "backup", "saved")
+        cluster["n4"].kill()
+        wait_until(lambda: any("vacated" in x for x in node.status()["members"]), 40 * SLOWNESS, "the node is vacated")
+        self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", "--yes", code=1)[1], "could return from n4.*start or remove")
+
     def test_it_asks_and_then_makes_buckets_of_all_kinds_equal(self):
         cluster = self.serving(partitions=8)
         node, dbs = cluster["n1"], range(5)
