@@ -3,9 +3,11 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/dump/input_format.hpp"
+#include "apps/dump/key_history.hpp"
 #include "apps/dump/load_input.hpp"
 #include "apps/dump/reader.hpp"
 #include "apps/transfer/collection_writer.hpp"
+#include "apps/transfer/dump_mark.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/options.hpp"
@@ -22,6 +24,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <unordered_set>
 
@@ -78,6 +81,7 @@ public:
       return failed(checked.error().text);
     if (!nodes_.announce("crema load begins"))
       return failed(nodes_.why());
+    reader_.on_skipped([this](const record& x) { remember_skipped(x); });
     while (auto entry = reader_.next()) {
       progress_->resume_at(o_.skip > 0 ? reader_.bytes_read() : 0);
       if (const auto* wrong = std::get_if<std::string>(&entry->what))
@@ -104,7 +108,10 @@ private:
 
   int tell_failures() {
     for (const auto& mark : reader_.marks())
-      std::cerr << "warning: the dump is marked: " << harmless(mark) << "\n";
+      std::cerr << mark_warning << harmless(mark) << "\n";
+    for (const auto& [bucket, keys] : lost_siblings_)
+      std::cerr << fmt::format("warning: bucket {} keeps no siblings, so {} keys got only their newest value\n", bucket,
+                               keys);
     for (auto& line : room_.left_out_in_words())
       failures_.add(std::move(line));
     return failures_.tell();
@@ -189,7 +196,41 @@ private:
       done_ = number;
       ++keys_;
     };
-    return collections_.write(bucket.name, x.key, std::move(*x.part), report);
+    auto expired_before = collections_.expired();
+    auto is_whole = x.part->last && !x.part->cancelled && !as_incoming(x).has_expired(ms_since_1970());
+    if (!collections_.write(bucket.name, x.key, std::move(*x.part), report))
+      return false;
+    if (collections_.expired() > expired_before)
+      return remove_earlier_version(number, x);
+    if (is_whole)
+      written_.add(bucket.name, x.key);
+    return true;
+  }
+
+  /// The run that this one continues has written these keys.
+  void remember_skipped(const record& x) {
+    auto is_live = [now = ms_since_1970()](const auto& v) { return !expired(v.expires_at, now); };
+    const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
+    if (bucket != nullptr && (x.part ? x.part->last && !x.part->cancelled && is_live(*x.part)
+                                     : std::any_of(x.values.begin(), x.values.end(), is_live)))
+      written_.add(bucket->name, x.key);
+  }
+
+  /// The last version of a key counts, also if it has expired. A key that the load has not written stays.
+  bool remove_earlier_version(uint64_t number, const record& x) {
+    const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
+    auto is_written = bucket != nullptr ? written_.has(bucket->name, x.key) : false;
+    if (!is_written)
+      fail(number,
+           "key " + config::quoted(x.key) + " has expired, and may keep an earlier value: " + is_written.error().text);
+    if (!is_written.value_or(false))
+      return true;
+    auto answered = [this, number](const std::vector<resp_reply>& replies) {
+      if (replies.front().is_error())
+        fail(number, without_code(replies.front().text));
+    };
+    return (x.part || collections_.break_off()) && nodes_.select(bucket->name) &&
+           nodes_.send({{command_words{"DEL", x.key}}, answered});
   }
 
   bool load(uint64_t number, record& x) {
@@ -198,7 +239,7 @@ private:
     auto has_expired = x.values.empty() && !x.part;
     expired_ += has_expired ? 1 : 0;
     if (has_expired && !reader_.was_command())
-      return true;
+      return remove_earlier_version(number, x);
     if (auto checked = check_bucket_of(x, reader_.unit(), number); !checked) {
       refusal_ = checked.error().text;
       return false;
@@ -218,6 +259,10 @@ private:
     }
     if (x.part)
       return load_part(number, x, *bucket);
+    if (!has_expired)
+      written_.add(bucket->name, x.key);
+    if (x.values.size() > 1 && !bucket->siblings)
+      ++lost_siblings_[bucket->name];
     auto answered = [this, number, has_expired](const std::vector<resp_reply>& replies) {
       done_ = number;
       for (const auto& reply : replies)
@@ -256,6 +301,8 @@ private:
   const load_input& in_;
   record_reader reader_;
   std::unique_ptr<progress> progress_;
+  key_history written_;
+  std::map<std::string, uint64_t> lost_siblings_; ///< The number of such keys, by bucket.
   failures failures_;
   std::string refusal_;
   uint64_t keys_ = 0, expired_ = 0;

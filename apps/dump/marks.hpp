@@ -5,12 +5,13 @@
 // a dump without marks has only lines with keys. In RESP it is two empty arrays.
 #pragma once
 
+#include "apps/transfer/dump_mark.hpp"
+
 #include <cstdint>
 #include <string_view>
 
 namespace crema::cli {
 
-constexpr std::string_view mark_key = "crema:dump-mark";
 constexpr uint64_t mark_expires_at = 1;
 
 struct dump_frame {

@@ -20,8 +20,9 @@ namespace {
 using outcome = gateway::resp::request_parser::status;
 
 constexpr size_t chunk_bytes = size_t{256} * 1024;
-// All siblings of a key, if each byte is written as \u0001.
-constexpr size_t json_line_bytes_max = 6 * object_bytes_max + 6 * key_bytes_max;
+// A line holds one reply of a node, each byte of which may be written as \u0001. The rest is for the key and the
+// syntax.
+constexpr size_t json_line_bytes_max = 7 * commands::exchange_bytes_max;
 
 } // namespace
 
@@ -72,7 +73,7 @@ std::optional<record_reader::entry> record_reader::next() {
 }
 
 bool record_reader::take_mark(const entry& x) {
-  constexpr size_t marks_max = 200, mark_bytes_max = 4096;
+  constexpr size_t marks_max = 200;
   const auto* mark = std::get_if<record>(&x.what);
   if (mark == nullptr || mark->key != mark_key || mark->values.size() != 1 ||
       mark->values.front().expires_at != mark_expires_at)
@@ -80,6 +81,12 @@ bool record_reader::take_mark(const entry& x) {
   if (const auto& text = mark->values.front().value; !text.empty() && marks_.size() < marks_max)
     marks_.push_back(text.substr(0, mark_bytes_max));
   return true;
+}
+
+bool record_reader::is_skipped(const std::variant<record, std::string>& read) const {
+  if (const auto* x = std::get_if<record>(&read); x != nullptr && number_ <= skip_ && on_skipped_)
+    on_skipped_(*x);
+  return number_ <= skip_;
 }
 
 void record_reader::read_frame_of(std::string_view line) {
@@ -133,11 +140,12 @@ std::optional<record_reader::entry> record_reader::next_line() {
     if (too_long)
       return entry{number_, "longer than " + std::to_string(json_line_bytes_max) + " bytes"};
     read_frame_of(line);
-    auto is_unwanted = number_ <= skip_ || (skips_json_strings_ && line.find("\"commands\"") == std::string_view::npos);
+    auto is_unwanted = (number_ <= skip_ && !on_skipped_) ||
+                       (skips_json_strings_ && line.find("\"commands\"") == std::string_view::npos);
     if (is_unwanted && line.substr(0, 1) == "{")
       continue;
     auto read = read_line(line);
-    if (!read || number_ <= skip_)
+    if (!read || is_skipped(*read))
       continue;
     if (auto* wrong = std::get_if<std::string>(&*read); wrong != nullptr && cut_off)
       *wrong = "the file ends within this line: " + *wrong;
@@ -208,7 +216,7 @@ std::optional<record_reader::entry> record_reader::next_command() {
                     : std::variant<record, std::string>{"a value of " + std::to_string(parser_.oversized_bytes()) +
                                                         " bytes (allowed: " + std::to_string(value_bytes_max) + ")"};
     at_ += parsed.consumed;
-    if (read && number_ > skip_) {
+    if (read && !is_skipped(*read)) {
       auto is_other_command = parsed.what == outcome::command && std::holds_alternative<std::string>(*read);
       return entry{number_, std::move(*read), is_other_command};
     }

@@ -7,6 +7,7 @@
 #include "gateway/wire/parser.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,6 +34,8 @@ public:
   std::optional<entry> next();
   /// Makes next() pass over lines of JSON that hold no collection, without parsing them.
   void skip_json_strings() { skips_json_strings_ = true; }
+  /// Shows the records among the skipped lines or commands.
+  void on_skipped(std::function<void(const record&)> see) { on_skipped_ = std::move(see); }
   const std::string& error() const { return error_; }
   /// "line" or "command": what numbers count.
   const char* unit() const { return commands_ ? "command" : "line"; }
@@ -52,6 +55,7 @@ private:
   void begin_frame() { has_lost_end_ = std::exchange(is_in_frame_, true) || has_lost_end_; }
   void read_frame_of(std::string_view line);
   void read_frame_of_commands();
+  bool is_skipped(const std::variant<record, std::string>& read) const;
   bool take_mark(const entry& x);
   std::optional<entry> next_line();
   std::optional<entry> next_command();
@@ -60,6 +64,7 @@ private:
 
   int fd_;
   uint64_t skip_;
+  std::function<void(const record&)> on_skipped_;
   uint64_t number_ = 0; ///< Of the last line or command.
   uint64_t bytes_read_ = 0;
   std::string buffer_;

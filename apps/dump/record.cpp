@@ -5,6 +5,7 @@
 #include "config/json_size.hpp"
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
+#include "gateway/wire/parser.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -148,7 +149,8 @@ std::string to_json(const record& x) {
 }
 
 std::variant<record, std::string> from_json(std::string_view line) {
-  constexpr size_t values_max = 1'000'000;
+  // A stream entry can have as many words as a command, and a word in base64 is two values. Others may precede it.
+  constexpr size_t values_max = 3 * gateway::resp::arguments_max;
   if (!json_fits(line, SIZE_MAX, values_max)) // read_json() limits the depth.
     return "the line has more than " + std::to_string(values_max) + " JSON values" + allowed_json;
   std::vector<config::problem> problems;

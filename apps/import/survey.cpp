@@ -1,7 +1,9 @@
 #include "apps/import/survey.hpp"
 
+#include "apps/ctl/status_table.hpp"
 #include "apps/import/log_effect.hpp"
 #include "apps/import/source_files.hpp"
+#include "apps/transfer/dump_mark.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
 #include "apps/transfer/wall_clock.hpp"
@@ -114,6 +116,8 @@ void survey::on_unsupported(std::optional<uint64_t> db, const std::string& what)
 void survey::on_aux(std::string_view name, std::string_view value) {
   if (name == "lua" && !std::exchange(has_scripts_, true))
     remark(script_cache_note);
+  if (name == mark_key)
+    marks_.add(harmless(std::string{value.substr(0, mark_bytes_max)}));
   if (name == "repl-stream-db")
     stream_dbs_.back() = protocol::parse_whole<uint32_t>(value).value_or(0);
 }
@@ -175,6 +179,8 @@ result<void> survey::check_libraries(batch_writer& writer) const {
 result<void> survey::prepare(batch_writer& writer, findings& left_out, bool is_live) const {
   const auto& options = writer.options();
   const std::string prefix = options.skip_unsupported ? "left out: " : "unsupported: ";
+  findings warnings;
+  marks_.report(mark_warning, warnings);
   auto known = left_out.count();
   server_.flaws.report(prefix, left_out);
   size_t code_bytes = 0;

@@ -64,6 +64,7 @@ private:
   collection_gatherer gathered_{collection_gatherer::limit::of_clients};
   std::map<std::string, std::string> libraries_; ///< The last code of each library, by its name.
   std::vector<uint64_t> stream_dbs_;
+  flaw_list marks_; ///< What `crema dump` has said that the file may lack.
   uint64_t selected_ = 0, commands_ = 0;
   bool has_scripts_ = false;
   keys_by_heat heats_{};
