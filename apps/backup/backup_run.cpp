@@ -179,7 +179,7 @@ bool backup_run::save_bucket(size_t number) {
       return false;
     bucket.covered.add_gap(std::exchange(why_, {}));
   }
-  return bucket.covered.gap.empty() || count_keys(number);
+  return !bucket.is_partial() || count_keys(number);
 }
 
 bool backup_run::count_keys(size_t number) {
@@ -187,8 +187,9 @@ bool backup_run::count_keys(size_t number) {
   auto chain = chains_[number];
   chain.push_back(&bucket);
   merged_keys all{archive_.target(), chain, false, order_of(bucket, point_)};
-  for (bucket.keys = 0; all.next();)
-    ++bucket.keys;
+  bucket.keys = 0;
+  while (auto x = all.next())
+    bucket.keys += x->version != unfinished_version ? 1 : 0;
   why_ = all.error();
   return why_.empty();
 }

@@ -38,7 +38,8 @@ bool part_writer::write(const saved_key& x) {
 /// Lists a collection that was cut off under a version that no key has. The next backup then saves it again, or
 /// records that it is gone.
 bool part_writer::list_unfinished_key() {
-  return unfinished_key_.empty() || open_->keys.write(to_line({std::exchange(unfinished_key_, {}), "unfinished", {}}));
+  return unfinished_key_.empty() ||
+         open_->keys.write(to_line({std::exchange(unfinished_key_, {}), unfinished_version, {}}));
 }
 
 bool part_writer::is_long() const { return open_ && unfinished_key_.empty() && open_->facts().bytes() >= part_bytes; }

@@ -11,6 +11,9 @@
 
 namespace crema::cli {
 
+/// Lists a collection that was cut off. No key has this version. The word is stored.
+constexpr const char* unfinished_version = "unfinished";
+
 class part_writer {
 public:
   /// @param name what the names of files begin with: "0003/carts". @param is_whole as in saved_bucket.

@@ -26,8 +26,8 @@ struct saved_bucket {
   nlohmann::json settings; ///< As create-bucket takes them.
   /// Its parts hold the whole bucket. Else they hold what has changed since the backup before.
   bool whole = false;
-  uint64_t keys = 0;    ///< That there were.
-  uint64_t missing = 0; ///< So many of them could not be read: they are as the backup before has them, or not there.
+  uint64_t keys = 0;    ///< That the backup has.
+  uint64_t missing = 0; ///< Keys that could not be read: they are as the backup before has them, or not there.
   std::vector<saved_part> parts;
   uint64_t partitions = 0; ///< Set if it was sharded while it ran, and has fewer partitions than the cluster.
   /// The newest feature that its own parts use.

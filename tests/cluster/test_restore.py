@@ -124,6 +124,14 @@ class Marks(BackupCase):
         self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", code=1)[1], "(?s)writes that only n3 had.*pass --yes")
         self.assertEqual(json.loads(self.crema(cluster, "restore", "saved", "--exact", "--yes", "--json")[0])["removed"], 1)
 
+    def test_a_partial_backup_counts_only_the_keys_that_it_has(self):
+        cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
+        with cluster["n1"].client() as client:
+            client.pipeline([("SET", "string", 1), ("SADD", "set", 1), ("ACL", "SETUSER", "default", "-kv.snapshot")])
+        self.crema(cluster, "backup", "saved", code=1)
+        report = json.loads(self.crema(cluster, "restore", "saved", "--overwrite", "--json")[0])
+        self.assertEqual((report["buckets"][0]["keys"], report["restored"]), (1, 1))
+
     def test_an_unfinished_import_is_named(self):
         cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
         cluster["n1"].ask("SET", "crema:import", "position")
