@@ -40,8 +40,9 @@ bool archive::fail(const std::string& why) {
 bool archive::check(const result<void>& outcome) { return outcome || fail(outcome.error().text); }
 
 bool archive::open(const std::string& place, use what) {
-  return check(open_target(place, what).map([this](auto opened) { target_ = std::move(opened); })) && reload() &&
-         (what == use::read || check(remove_leftovers()));
+  auto opened = open_target(place, what).map([this](auto x) { target_ = std::move(x); });
+  is_in_use_ = !opened && opened.error().why == errc::busy;
+  return check(opened) && reload() && (what == use::read || check(remove_leftovers()));
 }
 
 bool archive::reload() { return check(load()); }

@@ -25,6 +25,9 @@ public:
   /// so do the others.
   bool open(const std::string& place, use what);
 
+  /// True if open() has failed because another run uses the place.
+  bool is_in_use() const { return is_in_use_; }
+
   /// Looks again what there is.
   bool reload();
 
@@ -65,6 +68,7 @@ private:
 
   std::unique_ptr<backup_target> target_;
   std::string error_;
+  bool is_in_use_ = false;
   std::vector<uint64_t> leftovers_; ///< Folders that a run had only begun to write or to remove.
   std::vector<backup_point> points_;
   std::map<uint64_t, std::string> damaged_;

@@ -34,6 +34,8 @@ int make_backup(const backup_options& options) {
       summary.errors.add("the backup is saved, but older ones were not removed: " + pruned.error().text);
   }
   auto code = report_run(options, summary);
+  if (backups.is_in_use()) // The other run reports its own outcome.
+    return code;
   // A job for some buckets must not hide that the job for the others fails.
   if (!options.buckets.empty() && (summary.point.number == 0 || !summary.point.left_out.empty())) {
     if (options.late_after_s)

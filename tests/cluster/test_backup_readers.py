@@ -27,6 +27,7 @@ class Readers(BackupCase):
     def test_a_running_backup_excludes_only_other_backups(self):
         writer = self.begin_and_pause((self.saved / "0002" / "backup.json").exists, "backup", "saved", "--full")
         self.assertIn(f"in use by another backup, with the pid {writer.pid}", self.crema(self.nodes, "backup", "saved", code=1)[1])
+        self.assertEqual(self.node.status()["backup"]["outcome"], "complete")
         self.assertRegex(self.crema(self.nodes, "backup", "saved", "--list")[0], rb"(?s)1 .* complete\n *2 .* running\n")
         self.crema(self.nodes, "backup", "saved", "--check")
         self.node.ask("FLUSHDB")

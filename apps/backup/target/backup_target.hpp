@@ -44,7 +44,7 @@ public:
   virtual std::string path_of(const std::string& name) const = 0;
 
   /// Admits one writer and any number of readers, until this object is destroyed. A reader waits for a writer that has
-  /// excluded readers.
+  /// excluded readers. Fails with errc::busy if another run is in the way.
   virtual result<void> lock(use what) = 0;
   /// A writer calls this before it removes a file of a finished backup. @returns false if a reader stays for more than
   /// a few seconds. The writer must then change nothing more.

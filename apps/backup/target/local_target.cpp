@@ -130,10 +130,11 @@ result<void> local_target::lock(use what) {
   auto is_announced = what == use::write && announce_writer(lock_.get());
   other_writer_ = find_other_writer(lock_.get());
   if (what == use::write && other_writer_)
-    return fail(directory_ + " is in use by another backup, with the pid " + std::to_string(*other_writer_) +
-                " (allowed: one at a time)");
+    return fail(errc::busy, directory_ + " is in use by another backup, with the pid " +
+                                std::to_string(*other_writer_) + " (allowed: one at a time)");
   if (!wait_for_flock(lock_.get(), what == use::write && !is_announced ? LOCK_EX : LOCK_SH, std::chrono::seconds{30}))
-    return fail(directory_ + " is in use by a run that removes old backups, or by an older release (allowed: when that "
+    return fail(errc::busy,
+                directory_ + " is in use by a run that removes old backups, or by an older release (allowed: when that "
                              "has ended)");
   return {};
 }

@@ -64,7 +64,8 @@ result<void> s3_target::lock(use what) {
   auto writes = what == use::write;
   CREMA_TRY(auto is_held, lock_.emplace(client_, writes ? s3_lock::kind::write : s3_lock::kind::read).acquire());
   if (!is_held)
-    return fail(path_of("") + (writes ? " is in use by another backup (allowed: one at a time)"
+    return fail(errc::busy,
+                path_of("") + (writes ? " is in use by another backup (allowed: one at a time)"
                                       : " is in use by a run that removes old backups (allowed: when that has ended)"));
   return writes ? s3_upload::abort_all(client_, *lock_) : result<void>{};
 }
