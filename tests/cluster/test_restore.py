@@ -124,6 +124,14 @@ class Marks(BackupCase):
         self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", code=1)[1], "(?s)writes that only n3 had.*pass --yes")
         self.assertEqual(json.loads(self.crema(cluster, "restore", "saved", "--exact", "--yes", "--json")[0])["removed"], 1)
 
+    def test_a_partial_backup_counts_only_the_keys_that_it_has(self):
+        cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
+        with cluster["n1"].client() as client:
+            client.pipeline([("SET", "string", 1), ("SADD", "set", 1), ("ACL", "SETUSER", "default", "-kv.snapshot")])
+        self.crema(cluster, "backup", "saved", code=1)
+        report = json.loads(self.crema(cluster, "restore", "saved", "--overwrite", "--json")[0])
+        self.assertEqual((report["buckets"][0]["keys"], report["restored"]), (1, 1))
+
     def test_an_unfinished_import_is_named(self):
         cluster = self.cluster(1, buckets=buckets("shop", mode="strong"), partitions=8)
         cluster["n1"].ask("SET", "crema:import", "position")
@@ -167,6 +175,15 @@ class Exact(BackupCase):
                               timeout=60 * SLOWNESS, check=False)
         os.close(theirs)
         return done.returncode, os.read(ours, 1 << 16).decode()
+
+    def test_it_is_refused_while_a_member_is_vacated(self):
+        cluster = self.cluster(4, buckets=[{"name": "feed", "db": 0}], partitions=8)
+        node = cluster["n1"]
+        self.assertEqual(node.ask("CONFIG", "SET", "vacate-after-s", 5), "OK")
+        self.crema(cluster, "backup", "saved")
+        cluster["n4"].kill()
+        wait_until(lambda: any("vacated" in x for x in node.status()["members"]), 40 * SLOWNESS, "the node is vacated")
+        self.assertRegex(self.crema(cluster, "restore", "saved", "--exact", "--yes", code=1)[1], "could return from n4.*start or remove")
 
     def test_it_asks_and_then_makes_buckets_of_all_kinds_equal(self):
         cluster = self.serving(partitions=8)
