@@ -2,8 +2,8 @@
 // any other from a bucket_scan.
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
-#include "apps/ctl/status_table.hpp"
 #include "apps/dump/collection_dumper.hpp"
+#include "apps/dump/dump_report.hpp"
 #include "apps/dump/output.hpp"
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
@@ -12,7 +12,7 @@
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/collection_scan.hpp"
-#include "apps/transfer/failures.hpp"
+#include "apps/transfer/import_marker.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/options.hpp"
 #include "apps/transfer/pipeline.hpp"
@@ -39,7 +39,7 @@ struct dump_options : transfer_options {
   std::string match = "*";
   std::string output;
   std::string format = "json";
-  std::string cursor; ///< BUCKET:CURSOR, as a dump that ended early has named it.
+  std::string cursor; ///< The text of a dump_cursor.
   bool append = false;
   std::string group;
   bool reachable = false;
@@ -50,7 +50,8 @@ struct dump_options : transfer_options {
 
 class dump_run final : snapshot_dumper::sink {
 public:
-  explicit dump_run(const dump_options& o) : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate) {}
+  explicit dump_run(const dump_options& o)
+      : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate), report_(o.reachable) {}
 
   int run() {
     if (!nodes_.open())
@@ -76,32 +77,30 @@ public:
     if (!whole || !out_.finish())
       return stop();
     progress_->end("dumped", keys_, out_.bytes());
-    tell_coverage();
     for (const auto& note : rdb_ ? rdb_->notes() : std::vector<std::string>{})
       std::cerr << note << "\n";
     if (rdb_ && !o_.quiet)
       std::cerr << "with `appendonly yes`, Redis ignores this file: start it with `appendonly no`, then send CONFIG "
                    "SET appendonly yes\n";
-    return failures_.tell();
+    return report_.tell(o_.quiet);
   }
 
 private:
   bool learn_current_buckets() {
     auto status = current_status(nodes_);
     if (auto why = status ? why_outdated(*status) : ""; !why.empty())
-      failures_.add(std::move(why));
+      report_.fail(std::move(why));
     return status.has_value();
   }
 
   int choose_buckets() {
     auto wanted = o_.bucket;
-    if (!o_.cursor.empty()) {
-      auto colon = o_.cursor.rfind(':');
-      auto from = o_.cursor.substr(0, colon);
-      cursor_ = o_.cursor.substr(colon + 1);
+    if (auto from = dump_cursor::parse(o_.cursor)) {
+      cursor_ = from->position;
+      report_.continue_from(*from);
       if (wanted.empty())
-        first_ = from;
-      else if (nodes_.find_bucket(from) != nodes_.find_bucket(wanted))
+        first_ = from->bucket;
+      else if (nodes_.find_bucket(from->bucket) != nodes_.find_bucket(wanted))
         return failed("--cursor is not one of bucket " + wanted), exit_usage;
     }
     for (const auto& name : {wanted, first_})
@@ -126,28 +125,46 @@ private:
   void begin_rdb() {
     auto libraries = read_libraries(nodes_);
     if (!libraries)
-      failures_.add("the file lacks the function libraries: " + libraries.error().text);
+      report_.fail("the file lacks the function libraries: " + libraries.error().text);
     using commands::rdb::dialect;
     rdb_.emplace(out_, o_.format == "rdb" ? dialect::redis_7_0 : dialect::valkey_9, nodes_.partitions(),
                  libraries.value_or(std::vector<std::string>{}));
   }
 
   bool dump_bucket(const bucket_facts& bucket) {
+    if (!bucket_.name.empty())
+      cursor_ = "0";
     bucket_ = bucket;
+    covered_ = {};
+    if (!nodes_.select(bucket.name)) {
+      if (!o_.bucket.empty() || !is_not_allowed({errc::bad_request, nodes_.why()}))
+        return false;
+      covered_.add_gap(nodes_.why());
+      report_.cover(bucket.name, covered_);
+      return true;
+    }
     if (rdb_)
       rdb_->begin_bucket(bucket);
-    if (!nodes_.select(bucket.name))
-      return false;
     if (text_ && o_.bucket.empty())
       text_->select(bucket.db);
     bucket_begins_ = {out_.bytes(), keys_, cursor_ != "0"};
-    covered_ = {};
+    look_for_import();
     auto whole = bucket.strong ? dump_strong() : dump_key_by_key();
     if (whole || !snapshot_dumper::position::of(cursor_)) // Otherwise the next run makes up for what is missing.
-      coverage_.add(bucket.name, covered_);
-    if (whole)
-      cursor_ = "0";
+      report_.cover(bucket.name, covered_);
     return whole;
+  }
+
+  /// The scan alone misses the marker if --match excludes it, or if the import ends meanwhile. It reports any failure.
+  void look_for_import() {
+    auto told = o_.reachable ? std::nullopt : nodes_.ask_all({{"EXISTS", importer::marker_key}}, false);
+    if (told && !told->empty() && told->front().integer == 1)
+      note_import();
+  }
+
+  void note_import() {
+    report_.warn("bucket " + bucket_.name +
+                 ": an import was unfinished, so loaded keys may not expire until `crema import --finish`");
   }
 
   /// Reads key by key what snapshots cannot give, and records why.
@@ -157,7 +174,10 @@ private:
       covered_.drift = "the cursor is of a dump without snapshots";
       return dump_key_by_key();
     }
-    auto done = dump_snapshots(*from);
+    snapshot_dumper dumper{nodes_, *this, bucket_.name, o_.match, *from};
+    out_.while_blocked([&dumper] { dumper.keep_open(); });
+    auto done = dump_snapshots(dumper);
+    out_.while_blocked({});
     if (done)
       return true;
     if (interrupted() || !out_.error().empty())
@@ -170,8 +190,7 @@ private:
     return dump_key_by_key();
   }
 
-  result<void> dump_snapshots(snapshot_dumper::position from) {
-    snapshot_dumper dumper{nodes_, *this, bucket_.name, o_.match, from};
+  result<void> dump_snapshots(snapshot_dumper& dumper) {
     if (!o_.is_limited() && wait_until_served(nodes_, bucket_.name))
       return dumper.run({});
     CREMA_TRY(auto survey, survey_partitions(nodes_, bucket_, scope()));
@@ -195,7 +214,7 @@ private:
     if (rdb_)
       rdb_->rewind_bucket();
     if (!is_withdrawn)
-      read_twice_.insert(bucket_.name);
+      report_.warn("bucket " + bucket_.name + ": read again, so it may also have keys that were removed meanwhile");
     keys_ = bucket_begins_.keys;
     end_page("0");
   }
@@ -203,7 +222,8 @@ private:
   bool end_page(const std::string& cursor) override {
     if (text_)
       text_->end_page();
-    if (!out_.error().empty() || !out_.end_page())
+    auto has_keys = keys_ > 0 || !o_.cursor.empty() || out_.kept_bytes() > 0; // An old file stays until then.
+    if (!out_.error().empty() || (has_keys && !out_.end_page()))
       return false;
     keys_kept_ = keys_;
     cursor_ = cursor;
@@ -228,9 +248,9 @@ private:
     if (!found.gap.empty())
       covered_.gap = found.gap;
     for (const auto& [why, partitions] : scan.left_out())
-      left_out_.push_back(fmt::format("left out of bucket {}: {} ({}): {}", bucket_.name,
-                                      protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
-                                      why));
+      report_.leave_out(fmt::format("left out of bucket {}: {} ({}): {}", bucket_.name,
+                                    protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
+                                    why));
   }
 
   bool dump_pages(bucket_scan& scan) {
@@ -250,32 +270,9 @@ private:
     return true;
   }
 
-  /// What the dump may lack although it succeeds. --reachable asks for whatever can be read.
-  std::vector<std::string> warnings() const {
-    auto all = coverage_.warnings();
-    for (const auto& bucket : read_twice_)
-      all.push_back("bucket " + bucket + ": read again, so it may also have keys that were removed meanwhile");
-    for (auto& line : o_.reachable ? coverage_.gaps() : std::vector<std::string>{})
-      all.push_back(std::move(line));
-    return all;
-  }
-
   void write_marks() {
-    for (const auto& lines : {o_.reachable ? left_out_ : coverage_.gaps(), warnings(), failures_.shown()})
-      for (const auto& line : lines)
-        rdb_ ? rdb_->write_mark(line) : text_->write_mark(line);
-  }
-
-  /// Also with --quiet: a dump that is not complete must say so.
-  void tell_coverage() {
-    for (const auto& line : left_out_)
-      std::cerr << line << "\n";
-    for (const auto& line : o_.quiet ? std::vector<std::string>{} : coverage_.notes())
-      std::cerr << harmless(line) << "\n";
-    for (const auto& line : warnings())
-      std::cerr << "warning: " << harmless(line) << "\n";
-    for (const auto& line : o_.reachable ? std::vector<std::string>{} : coverage_.gaps())
-      failures_.add(harmless(line));
+    for (const auto& line : report_.marks())
+      rdb_ ? rdb_->write_mark(line) : text_->write_mark(line);
   }
 
   /// A strong bucket gives many keys per request. Each remaining key takes a request, and a collection takes several.
@@ -341,7 +338,7 @@ private:
   }
 
   void note_failure(const std::string& key, const std::string& why) override {
-    failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, why));
+    report_.fail(fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, why));
   }
 
   void write_values(const std::string& key, resp_reply& told) {
@@ -354,7 +351,7 @@ private:
     if (auto values = values_in_reply(told))
       put({bucket_.name, key, std::move(*values)}); // An error is seen by dump_keys().
     else
-      failures_.add(values.error().text);
+      report_.fail(values.error().text);
   }
 
   void write_collection(const std::string& key, resp_reply& told) {
@@ -367,6 +364,10 @@ private:
   bool write(record&& x) override { return (rdb_ && !rdb_->is_new(x.key)) || put(std::move(x)); }
 
   bool put(record&& x) {
+    if (x.key == importer::marker_key)
+      note_import();
+    if (x.values.size() > 1 && o_.format != "json")
+      report_.drop_siblings(x, rdb_ ? "an RDB" : "RESP");
     keys_ += !x.part || (x.part->last && !x.part->cancelled) ? 1 : 0;
     rdb_ ? rdb_->write(x) : text_->write(std::move(x));
     progress_->show(keys_, out_.bytes(), keys_);
@@ -376,20 +377,35 @@ private:
   /// Prints why the dump has stopped, and the command that resumes it.
   int stop() {
     progress_->clear();
-    out_.drop_page();
-    if (!rdb_ && out_.error().empty()) { // The run that continues this one does not know its marks.
+    auto why = !out_.error().empty() ? out_.error()
+               : !refusal_.empty()   ? refusal_
+               : interrupted()       ? "interrupted"
+                                     : nodes_.why();
+    if (text_)
+      text_->end_page();
+    auto can_continue = out_.break_off();
+    auto has_begun = !o_.cursor.empty() || out_.kept_bytes() > 0;
+    if (text_ && can_continue && has_begun && out_.error().empty()) { // Nobody may continue it.
       write_marks();
-      out_.finish();
+      can_continue = out_.finish() || out_.break_off();
     }
-    tell_coverage();
-    failures_.tell();
-    failed(!out_.error().empty() ? out_.error()
-           : !refusal_.empty()   ? refusal_
-           : interrupted()       ? "interrupted"
-                                 : nodes_.why());
+    report_.tell(o_.quiet);
+    failed(why);
     if (rdb_)
       return failed("the RDB is incomplete, and cannot be continued: run the dump again");
-    auto command = "crema dump" + same_options(o_) + " --cursor " + shell_word(bucket_.name + ":" + cursor_);
+    if (!can_continue)
+      return failed("the dump cannot be continued, because it is not known which keys have arrived: run it again");
+    if (!out_.is_file())
+      std::cerr << "if the reader has stopped too, it may have dropped keys: then run the whole dump again\n";
+    std::cerr << fmt::format("{} keys are dumped; to go on{}: {}\n", keys_kept_,
+                             o_.output.empty() ? ", and add to what there is" : "", next_command(has_begun));
+    return exit_failure;
+  }
+
+  std::string next_command(bool has_begun) const {
+    auto command = "crema dump" + same_options(o_);
+    if (has_begun)
+      command += " --cursor " + shell_word(report_.cursor(bucket_.name, cursor_).text());
     if (o_.match != "*")
       command += " --match " + shell_word(o_.match);
     if (!o_.group.empty())
@@ -398,11 +414,9 @@ private:
       command += " --reachable";
     if (o_.format != "json")
       command += " --format " + o_.format;
-    if (!o_.output.empty())
-      command += " --append --output " + shell_word(o_.output);
-    std::cerr << fmt::format("{} keys are dumped; to go on{}: {}\n", keys_kept_,
-                             o_.output.empty() ? ", and add to what there is" : "", command);
-    return exit_failure;
+    if (o_.append || (has_begun && !o_.output.empty()))
+      command += " --append";
+    return o_.output.empty() ? command : command + " --output " + shell_word(o_.output);
   }
 
   const dump_options& o_;
@@ -411,20 +425,17 @@ private:
   std::optional<rdb_output> rdb_; ///< Exactly one of these two is set.
   std::optional<text_output> text_;
   std::unique_ptr<progress> progress_;
-  failures failures_;
+  dump_report report_;
   std::vector<bucket_facts> buckets_; ///< To be dumped.
   bucket_facts bucket_;               ///< The one that is being dumped.
   std::string first_;                 ///< Buckets before this one are done.
   std::string cursor_ = "0";          ///< Of the page that is being dumped.
   std::string refusal_;
-  std::vector<std::string> left_out_; ///< In words.
   struct {
     uint64_t bytes = 0, keys = 0;
     bool is_resumed = false; ///< An earlier run has written its first keys.
   } bucket_begins_;
-  coverage covered_; ///< Of the bucket that is being dumped.
-  coverage_report coverage_;
-  std::set<std::string> read_twice_;  ///< The buckets of which the output also has a part of an earlier snapshot.
+  coverage covered_;                  ///< Of the bucket that is being dumped.
   uint64_t keys_ = 0, keys_kept_ = 0; ///< The latter: in whole pages.
 };
 
@@ -444,10 +455,7 @@ int dump_keys_of(const dump_options& options) {
 }
 
 std::string check_cursor(const std::string& text) {
-  auto colon = text.rfind(':');
-  auto good = colon != std::string::npos && colon > 0 && colon + 1 < text.size() &&
-              text.find_first_not_of("0123456789", colon + 1) == std::string::npos;
-  return good ? "" : "must be BUCKET:NUMBER, as a dump that ended early names it";
+  return dump_cursor::parse(text) ? "" : "must be BUCKET:NUMBER, as a dump that ended early names it";
 }
 
 } // namespace
@@ -478,6 +486,8 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->callback([options, &chosen] {
     if (options->bucket.empty())
       options->bucket = db_of_url_or("");
+    if (options->output == "-")
+      options->output.clear();
     chosen = [options] { return dump_keys_of(*options); };
   });
 }

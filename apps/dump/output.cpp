@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <cstring>
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -35,7 +37,7 @@ bool dump_output::open(const std::string& file, bool append, bool lines) {
   fd_ = STDOUT_FILENO;
   if (!file.empty()) {
     name_ = file;
-    fd_ = ::open(file.c_str(), O_CREAT | O_CLOEXEC | (append ? O_RDWR | O_APPEND : O_WRONLY | O_TRUNC), 0666);
+    fd_ = ::open(file.c_str(), O_CREAT | O_CLOEXEC | (append ? O_RDWR | O_APPEND : O_WRONLY), 0666);
     if (fd_ < 0)
       return fail("open");
     ours_ = true;
@@ -45,7 +47,8 @@ bool dump_output::open(const std::string& file, bool append, bool lines) {
   holds_newline_ = lines && !regular_;
   if (ours_ && regular_ && append && lines && !cut_off_half_line())
     return fail("read the end of");
-  page_begins_ = size_of(fd_);
+  has_old_bytes_ = ours_ && regular_ && !append;
+  page_begins_ = has_old_bytes_ ? 0 : size_of(fd_);
   return true;
 }
 
@@ -74,15 +77,31 @@ bool dump_output::write(std::string_view bytes) {
 bool dump_output::extend_last_line(std::string_view space) {
   if (!buffer_.empty())
     buffer_.pop_back();
-  else if (!rewind_to(bytes_ - 1))
+  else if (rewind_to(bytes_ - 1))
+    lacks_newline_ = true;
+  else
     return false;
   return write(space) && write("\n");
 }
 
+/// @returns true if PIPE_BUF bytes can be written without blocking, or the write will fail.
+bool dump_output::wait_for_reader() {
+  constexpr int wait_ms = 1000;
+  while_blocked_();
+  pollfd out{fd_, POLLOUT, 0};
+  auto ready = ::poll(&out, 1, wait_ms);
+  return ready > 0 || (ready < 0 && errno != EINTR);
+}
+
 bool dump_output::flush() {
+  if (std::exchange(has_old_bytes_, false) && !cut_to(0))
+    return false;
+  auto must_not_block = !regular_ && while_blocked_;
   auto size = buffer_.size() - (holds_newline_ && !buffer_.empty() ? 1 : 0);
   for (std::string_view left{buffer_.data(), size}; !left.empty();) {
-    auto written = ::write(fd_, left.data(), left.size());
+    if (must_not_block && !wait_for_reader())
+      continue;
+    auto written = ::write(fd_, left.data(), must_not_block ? std::min<size_t>(left.size(), PIPE_BUF) : left.size());
     if (written > 0)
       left.remove_prefix(static_cast<size_t>(written));
     else if (errno != EINTR)
@@ -101,6 +120,7 @@ bool dump_output::end_page() {
   if (!flush())
     return false;
   page_begins_ = size_of(fd_);
+  kept_bytes_ = bytes_;
   return true;
 }
 
@@ -110,10 +130,17 @@ bool dump_output::cut_to(uint64_t size) {
          fail("cut off the end of");
 }
 
-void dump_output::drop_page() {
-  buffer_.resize(holds_newline_ && !buffer_.empty() && buffer_.front() == '\n' ? 1 : 0);
-  if (regular_ && size_of(fd_) > page_begins_)
-    cut_to(page_begins_);
+bool dump_output::break_off() {
+  if (!regular_) {
+    pollfd out{fd_, POLLOUT, 0};
+    return error_.empty() && end_page() && ::poll(&out, 1, 0) >= 0 && (out.revents & (POLLERR | POLLHUP)) == 0;
+  }
+  buffer_.clear();
+  bytes_ = kept_bytes_;
+  if (has_old_bytes_)
+    return true;
+  return !has_failed_sync_ && (size_of(fd_) <= page_begins_ || cut_to(page_begins_)) &&
+         (!std::exchange(lacks_newline_, false) || ::write(fd_, "\n", 1) == 1);
 }
 
 bool dump_output::rewind_to(uint64_t bytes) {
@@ -125,14 +152,16 @@ bool dump_output::rewind_to(uint64_t bytes) {
 
 bool dump_output::finish() {
   holds_newline_ = false;
-  if (!error_.empty() || !end_page() || (ours_ && regular_ && ::fsync(fd_) != 0))
-    return error_.empty() ? fail("write to") : false;
-  if (ours_) {
-    ours_ = false;
-    if (::close(fd_) != 0)
-      return fail("close");
-  }
-  return true;
+  if (!error_.empty() || !end_page())
+    return false;
+  if (!ours_)
+    return true;
+  has_failed_sync_ = regular_ && ::fsync(fd_) != 0;
+  if (has_failed_sync_)
+    return fail("write to");
+  ours_ = false;
+  has_failed_sync_ = ::close(fd_) != 0;
+  return !has_failed_sync_ || fail("close");
 }
 
 } // namespace crema::cli

@@ -2,7 +2,6 @@
 
 #include "apps/dump/marks.hpp"
 #include "apps/transfer/wall_clock.hpp"
-#include "base/counted_noun.hpp"
 #include "commands/rdb/format.hpp"
 #include "config/json_reader.hpp"
 #include "protocol/ring/slot.hpp"
@@ -127,8 +126,6 @@ void rdb_output::write(const record& x) {
       out_.give_up(written.error().text);
     return;
   }
-  if (x.values.size() > 1 && siblings_[bucket_.name].keys++ == 0)
-    siblings_[bucket_.name].first_key = x.key;
   auto bytes = key_record(commands::rdb::code::string, x.key, x.values.front().expires_at);
   commands::rdb::append_string(bytes, x.values.front().value);
   emit(bytes);
@@ -192,11 +189,6 @@ void rdb_output::finish() {
 std::vector<std::string> rdb_output::notes() const {
   constexpr uint64_t default_databases = 16;
   std::vector<std::string> lines;
-  lines.reserve(siblings_.size() + 3);
-  for (const auto& [bucket, lost] : siblings_)
-    lines.push_back(fmt::format("bucket {} has siblings in {}, such as {}: an RDB holds only the newest value of each, "
-                                "and --format json keeps all",
-                                bucket, protocol::number(lost.keys, "key"), config::quoted(lost.first_key)));
   if (needs_redis_7_4_)
     lines.emplace_back(
         "the file has hash fields that expire, so it needs Redis 7.4 or later: use --format rdb-valkey for Valkey 9");

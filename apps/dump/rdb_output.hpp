@@ -35,11 +35,6 @@ public:
   std::vector<std::string> notes() const;
 
 private:
-  struct lost_siblings {
-    uint64_t keys = 0;
-    std::string first_key;
-  };
-
   void emit(std::string_view bytes);
   std::string key_record(uint8_t encoding, const std::string& key, uint64_t expires_at);
   result<void> write_part(const std::string& key, const collection_part& part);
@@ -54,9 +49,8 @@ private:
   std::optional<uint64_t> selected_db_;
   std::map<uint32_t, std::string> last_keys_; // By partition.
   std::optional<commands::rdb::collection_encoder> collection_;
-  temporary_file waiting_;                        // The beginning of the body of collection_.
-  std::map<std::string, lost_siblings> siblings_; // By bucket.
-  std::string unportable_key_;                    // The last stream that the newest servers cannot read.
+  temporary_file waiting_;     // The beginning of the body of collection_.
+  std::string unportable_key_; // The last stream that the newest servers cannot read.
 };
 
 } // namespace crema::cli

@@ -41,20 +41,23 @@ void snapshot_dumper::position::add(const snapshot_scan::listed_key& x) {
 
 result<void> snapshot_dumper::run(const std::set<uint32_t>& skipped) {
   auto furthest = written_.keys;
-  for (auto tries = 1;;) {
-    snapshot_scan scan{nodes_, *nodes_.find_bucket(bucket_), skipped};
+  for (auto tries = 1, beginnings = 1;;) {
+    auto& scan = scan_.emplace(nodes_, *nodes_.find_bucket(bucket_), skipped);
     auto done = scan.open().and_then([&] { return dump(scan); });
     if (!done && !has_snapshot_ended(done.error()))
       return unexpected{done.error()};
     scan.close();
     if (done && *done == outcome::dumped)
       return {};
+    if (done && beginnings++ == snapshot_tries_max)
+      return fail(
+          fmt::format("its snapshot has ended {} times, and dumped keys have changed each time", snapshot_tries_max));
     if (done) {
       written_ = {};
       out_.begin_bucket_again();
       continue;
     }
-    if (written_.keys > furthest) // A slow reader of a pipe lets snapshots end, and gets further each time.
+    if (written_.keys > furthest) // A long dump may outlast several primaries.
       tries = 1;
     furthest = std::max(furthest, written_.keys);
     if (tries == snapshot_tries_max)
@@ -63,6 +66,11 @@ result<void> snapshot_dumper::run(const std::set<uint32_t>& skipped) {
     if (!nodes_.learn_partitions())
       return fail(errc::shutting_down, nodes_.why());
   }
+}
+
+void snapshot_dumper::keep_open() {
+  if (scan_)
+    static_cast<void>(scan_->keep_open()); // The next request for that snapshot reports a failure.
 }
 
 result<snapshot_dumper::outcome> snapshot_dumper::dump(snapshot_scan& scan) {
@@ -83,11 +91,12 @@ result<snapshot_dumper::outcome> snapshot_dumper::dump(snapshot_scan& scan) {
       return outcome::changed;
     std::vector<std::string> keys;
     std::transform(first_new, page.end(), std::back_inserter(keys), [](const auto& x) { return x.key; });
-    CREMA_CHECK(scan.read(keys, [&](size_t i, resp_reply& item) {
+    auto read = scan.read(keys, [&](size_t i, resp_reply& item) {
       return write_key(scan, keys[i], item).map([&] { written_.add(*first_new++); });
-    }));
-    if (!out_.end_page(written_.cursor()))
+    });
+    if (!out_.end_page(written_.cursor())) // Also after a failure, because a pipe cannot take keys back.
       return output_has_failed();
+    CREMA_CHECK(read);
     if (!nodes_.pace(keys.size()))
       return fail(errc::shutting_down, nodes_.why());
   }

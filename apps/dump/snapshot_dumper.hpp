@@ -43,6 +43,8 @@ public:
 
   /// Fails like ask_for_snapshot(). @param skipped as for a snapshot_scan.
   result<void> run(const std::set<uint32_t>& skipped);
+  /// Keeps the snapshots from ending while the sink is blocked.
+  void keep_open();
 
 private:
   enum class outcome : uint8_t { dumped, changed };
@@ -54,6 +56,7 @@ private:
   sink& out_;
   std::string bucket_, match_;
   position written_;
+  std::optional<snapshot_scan> scan_;
 };
 
 } // namespace crema::cli

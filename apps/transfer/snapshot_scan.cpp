@@ -66,7 +66,7 @@ result<void> snapshot_scan::ask_each(const char* subcommand) {
 }
 
 result<void> snapshot_scan::keep_open() {
-  constexpr std::chrono::seconds idle_max{20};
+  constexpr std::chrono::seconds idle_max{10};
   auto now = std::chrono::steady_clock::now();
   if (now - used_at_ < idle_max)
     return {};
