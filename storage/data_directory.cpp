@@ -279,10 +279,6 @@ public:
     record_.damage = error;
     return save();
   }
-  std::string damage() const override {
-    std::lock_guard lock{mutex_};
-    return record_.damage;
-  }
   status become(const std::string& cluster) override {
     std::lock_guard lock{mutex_};
     record_.who.cluster = cluster;

@@ -70,8 +70,6 @@ public:
   virtual status note_members_agreed() = 0;
   /// Records that the database is damaged, until it is set aside or mark_clean() is called. Thread-safe.
   virtual status note_damage(const std::string& error) = 0;
-  /// The recorded error, or an empty text.
-  virtual std::string damage() const = 0;
   /// Makes this copy the directory of another cluster. To be called last, with the store closed.
   virtual status become(const std::string& cluster) = 0;
   /// To be called last in an orderly stop, after the store is synced and closed.

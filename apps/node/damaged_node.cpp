@@ -76,6 +76,30 @@ public:
     return false;
   }
 
+  /// @returns false if a signal has come first.
+  result<bool> salvage() {
+    constexpr auto why = "copying the sound part of its damaged data";
+    gateway::http::waiting_server probes{why, self_.tls_for_clients(), self_.log};
+    if (auto failure = probes.start(me_.http_host, me_.http_port))
+      return fail("HTTP: " + *failure);
+    self_.manager.ready(why);
+    CREMA_TRY(auto files, storage::measure_damaged_files(me_.data_dir));
+    while (files.has_database && !files.has_copy) {
+      if (reads_again())
+        return true;
+      if (!has_patience())
+        break;
+      if (wait_for_signal(self_.signals, inquiry_interval) != 0)
+        return false;
+    }
+    if (!own_facts(files).may_have_own_records || copy_sound_data(files) || is_stopped_)
+      return !is_stopped_;
+    CREMA_TRY(files, storage::measure_damaged_files(me_.data_dir));
+    if (files.has_copy) // The old database may have holes by now.
+      return fail("the copy of its sound data is unfinished: remove the cause, and start it again");
+    return true;
+  }
+
 private:
   /// True if the damage was an error of a read, and all files can be read now.
   bool reads_again() {
@@ -246,6 +270,22 @@ int repair_node(const process& self, const config::cluster_config& config, const
     return node_ok;
   else
     restart_node(*self.log);
+  return node_failed;
+}
+
+std::optional<int> salvage_node(const process& self, const config::cluster_config& config,
+                                const config::node_config& me, history_keeper& history) {
+  storage::descriptor lock;
+  if (auto locked = storage::lock_data_directory(me.data_dir, recorded_identity_of(config, me.name), lock);
+      !locked.ok()) {
+    self.log->critical("{}", locked.error);
+    return node_misconfigured;
+  }
+  self.log->warn("storage.on_damage is \"salvage\", so this node starts despite its damage: {}", self.salvaged_damage);
+  auto starts = damaged_node{self, config, me, history, self.salvaged_damage}.salvage();
+  if (starts)
+    return *starts ? std::nullopt : std::optional<int>{node_ok};
+  self.log->critical("this node cannot salvage its data: {}", starts.error().text);
   return node_failed;
 }
 

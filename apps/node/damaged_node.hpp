@@ -25,6 +25,11 @@ void record_damage(const process& self, storage::data_directory& directory, cons
 int repair_node(const process& self, const config::cluster_config& config, const config::node_config& me,
                 history_keeper& history, const std::string& damage);
 
+/// Replaces the database by a copy of its sound data, so that a node that salvages does not meet the damage again. If
+/// no copy can be made, the database stays as it is. @returns the exit code, unless the node is to start.
+std::optional<int> salvage_node(const process& self, const config::cluster_config& config,
+                                const config::node_config& me, history_keeper& history);
+
 /// The text for the status while vnodes lack records.
 std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged);
 

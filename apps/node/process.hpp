@@ -24,6 +24,7 @@ struct process {
   node_hooks* hooks; ///< May be null.
   std::shared_ptr<std::atomic<bool>> is_live = std::make_shared<std::atomic<bool>>(true);
   service_manager manager{[is_live = is_live] { return is_live->load(); }};
+  std::string salvaged_damage{}; ///< The recorded damage that the node has started with.
 
   std::shared_ptr<tls::credentials> tls_for_clients() const {
     return own_tls && own_tls->how().clients != tls::use::off ? own_tls : nullptr;

@@ -149,7 +149,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   auto secret = config::peer_secret::open(config);
   if (!secret.problems.empty())
     return refuse(config, secret.problems);
-  const process self{log, signals, own_tls.made, secret.made, start.recovery_password, start.acl_file, start.hooks};
+  process self{log, signals, own_tls.made, secret.made, start.recovery_password, start.acl_file, start.hooks};
   if (start.hooks != nullptr)
     start.hooks->use_log(log);
   history_keeper history{me->data_dir, configured_peers(config, node_name, start), *log};
@@ -157,7 +157,9 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   if (last_run.record && !last_run.record->damage.empty()) {
     if (config.storage.on_damage != config::on_damage::salvage)
       return repair_node(self, config, *me, history, last_run.record->damage);
-    log->warn("storage.on_damage is \"salvage\", so this node starts despite its damage: {}", last_run.record->damage);
+    self.salvaged_damage = last_run.record->damage;
+    if (auto code = salvage_node(self, config, *me, history))
+      return *code;
   }
   std::optional<join_client> joining;
   if (start.join)

@@ -178,7 +178,7 @@ void running_node::note_agreement(const protocol::ring& ring) {
 
 void running_node::publish_incidents() const {
   auto own = history_.recent();
-  own.damage = salvaged_damage_.empty() ? losses_.value_or("") : salvaged_damage_;
+  own.damage = self_.salvaged_damage.empty() ? losses_.value_or("") : self_.salvaged_damage;
   if (self_.hooks != nullptr)
     own.differing_settings = self_.hooks->differing_settings();
   env_->shared.write().condition.set_incidents(env_->self, own);

@@ -78,9 +78,8 @@ private:
   const config::node_config& me_;
   storage::data_directory& directory_;
   history_keeper& history_;
-  const std::string salvaged_damage_ = directory_.damage(); // The damage that the node has started with.
-  std::optional<std::string> losses_;                       // From describe_losses(), once the store has been asked.
-  std::mutex ending_;                                       // The thread that ends the process holds it.
+  std::optional<std::string> losses_; // From describe_losses(), once the store has been asked.
+  std::mutex ending_;                 // The thread that ends the process holds it.
   const std::shared_ptr<storage::store> store_;
   const std::shared_ptr<gateway::event_log> events_;
   event_keeper events_file_{me_.data_dir, events_, *self_.log};

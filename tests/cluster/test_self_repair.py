@@ -300,6 +300,10 @@ class SelfRepair(RepairCase):
             node.start()
         self.assertEqual(node.wait_ready().ask("GET", "key-0"), VALUES["key-0"])
         self.assertIn("checksum", incidents(node, "n1")["damage"])
+        with node.client() as client:  # The bad block no longer ends the node.
+            found = dict(zip(VALUES, client.pipeline([("GET", key) for key in VALUES])))
+        self.assertEqual({value for key, value in found.items() if value != VALUES[key]}, {None})
+        self.assertGreater(len(list(filter(None, found.values()))), 150)
 
         node.kill()
         del cluster.config["storage"]
