@@ -262,7 +262,8 @@ std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_
   if (damaged.size() > named_max)
     names.push_back(fmt::format("{} more", damaged.size() - named_max));
   return fmt::format("it has lost keys of {}, and waits for another replica to bring them back. If none has them, "
-                     "restore its directory or salvage its data ({})",
+                     "`crema ctl events` may tell why: restore its directory, or salvage its data, which can lose "
+                     "acknowledged writes of these partitions ({})",
                      fmt::join(names, ", "), damage_guide);
 }
 

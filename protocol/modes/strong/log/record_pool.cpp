@@ -77,17 +77,56 @@ void record_pool::prove() {
 }
 
 bool record_pool::check() {
-  auto held = count_on(partition_counts::of_record);
-  if (!held)
+  if (!collections_) {
+    if (auto held = count_on(partition_counts::of_record))
+      check_counts(*held);
     return false;
-  if (auto logged = logged_counts(); logged && held->is_short_of(*logged)) {
-    stage_ = std::exchange(trusts_old_copies_, true) ? stage::stuck : stage::pooling;
-    holders_.clear();
+  }
+  collections_->step(replica_.step_records());
+  if (!collections_->is_done())
+    return false;
+  if (auto finding = collections_->finding(); !finding.empty()) {
+    give_up(finding);
     return false;
   }
   replica_.tally.accepted_in_doubt = replica_.copy.lost();
-  replica_.copy.accept_records_in_doubt(*held);
+  replica_.copy.accept_records_in_doubt(held_);
   return true;
+}
+
+/// A shortfall shows a lost write, and a surplus shows a record that is back after its deletion.
+void record_pool::check_counts(const partition_counts& held) {
+  auto in_words = [](const partition_counts& x) {
+    return std::to_string(x.keys) + " keys (" + std::to_string(x.expiring) + " expiring) in " +
+           std::to_string(x.bytes) + " bytes";
+  };
+  auto logged = logged_counts();
+  if (logged ? held == *logged : is_flushing()) {
+    held_ = held;
+    collections_.emplace(replica_.store, replica_.copy.lost());
+  } else if (!logged) {
+    give_up("its log has no counts to check them against");
+  } else if (held.is_short_of(*logged) && !std::exchange(trusts_old_copies_, true)) {
+    stage_ = stage::pooling;
+    holders_.clear();
+  } else {
+    give_up("they have " + in_words(held) + ", which differs from the log's counts: " + in_words(*logged));
+  }
+}
+
+/// The counts do not apply before the purge of a flush. The log must confirm the mark, which may itself be outdated.
+bool record_pool::is_flushing() const {
+  key_ranges mark;
+  mark.add_key(point_of_record(flush_mark_name));
+  return replica_.copy.has_flush_mark() &&
+         !unchanged_since(replica_.copy, written_at(replica_.store.read(std::string{flush_mark_name})), mark).empty();
+}
+
+void record_pool::give_up(const std::string& why) {
+  stage_ = stage::stuck;
+  replica_.tally.damage = "it waits for an operator, because each replica has lost " +
+                          keys_in_words(replica_.copy.lost()) +
+                          ", and the records that are left cannot be served: " + why;
 }
 
 void record_pool::on_fruitless_fetch(node_id from, std::optional<position> common, const send_fn& send) {

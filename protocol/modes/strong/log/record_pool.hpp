@@ -2,9 +2,10 @@
 //
 //   proving ──▶ erasing                    The sound records match the log's counts, so the lost ranges are empty.
 //      └──────▶ pooling ──▶ checking       The newest record of all holders counts, and the ranges are reported.
-//                  ▲───────────┴──▶ stuck  The records fall short of the counts, so some are lost everywhere.
+//                  ▲───────────┴──▶ stuck  The records differ from the counts, or a collection is broken.
 #pragma once
 
+#include "protocol/modes/strong/checks/collection_check.hpp"
 #include "protocol/modes/strong/checks/recount.hpp"
 #include "protocol/modes/strong/log/log_leader.hpp"
 #include "protocol/modes/strong/replica_parts.hpp"
@@ -41,12 +42,17 @@ private:
   std::optional<partition_counts> count_on(recount::measure_fn measure);
   void prove();
   bool check();
+  void check_counts(const partition_counts& held);
+  bool is_flushing() const;
+  void give_up(const std::string& why);
   void go_on_with(node_id node, const send_fn& send);
   bool is_better(const key_state& x, bool may_add) const;
 
   replica_parts& replica_;
   stage stage_ = stage::proving;
   std::optional<recount> count_;
+  partition_counts held_;
+  std::optional<collection_check> collections_; // Set once `held_` has passed its check.
   std::map<node_id, holder> holders_;
   bool trusts_old_copies_ = false; // Set once keys are missing without them.
 };
