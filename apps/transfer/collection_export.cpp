@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 namespace crema::cli {
 
@@ -94,7 +95,9 @@ result<collection_part> collection_export::next() {
   }
   if (told.elements.size() != 2 || told.elements[0].what != resp_reply::kind::integer)
     return fail(unreadable);
-  cursor_ = told.elements[0].integer;
+  auto before = std::exchange(cursor_, told.elements[0].integer);
+  if (cursor_ != 0 && cursor_ <= before) // An older node does not notice that.
+    return fail("the collection is damaged: its pages have fewer elements than it counts");
   collection_part part{type_, parts_ + 1, cursor_ == 0, false, expires_at_};
   for (auto& command : told.elements[1].elements) {
     auto& words = part.commands.emplace_back();

@@ -44,6 +44,13 @@ inline int compare_keys(std::string_view a, std::string_view b) {
   }
 }
 
+uint64_t elements_below(std::string_view node, int height) {
+  uint64_t count = 0;
+  for (cell x; x.end < node.size(); count += height == 0 ? 1 : x.child().count)
+    x = cell_at(node, x.end);
+  return count;
+}
+
 size_t offset_after(std::string_view node, size_t offset, uint64_t cells) {
   for (; cells > 0; --cells)
     offset = cell_at(node, offset).end;
@@ -132,7 +139,11 @@ bool tree::visit_node(std::string_view node, int height, uint64_t first, uint64_
     meter_.charge(30 + x.size() / 8);
     if (height == 0)
       return f(x.key, x.value);
-    return visit_node(*share(x.child().page), height - 1, first - std::min(first, rank), end - rank, f, backwards);
+    auto [page, count] = x.child();
+    auto child = share(page);
+    if (end - rank >= count && elements_below(*child, height - 1) != count)
+      abort_as_damaged();
+    return visit_node(*child, height - 1, first - std::min(first, rank), std::min(end - rank, count), f, backwards);
   };
   charge_search(node);
   std::vector<std::pair<cell, uint64_t>> postponed;
@@ -146,6 +157,8 @@ bool tree::visit_node(std::string_view node, int height, uint64_t first, uint64_
       return false;
     rank += count;
   }
+  if (rank < end) // The page is of another age than its parent.
+    abort_as_damaged();
   return std::all_of(postponed.rbegin(), postponed.rend(), [&](const auto& x) { return enter(x.first, x.second); });
 }
 

@@ -290,6 +290,8 @@ void partition::clean(wall_time wall) {
 void partition::do_chores(wall_time wall) {
   constexpr size_t earned_max = 200'000;
   constexpr tunable<size_t> fields_max{1000, 1, 4};
+  if (checks_salvage())
+    check_salvage();
   auto earned = std::min(2 * std::exchange(parts_.copy.deadlines().added, 0), earned_max);
   do_chores(wall, parts_.step_records() + earned, fields_max() + earned);
   if (wants_pruning(parts_))
@@ -297,6 +299,15 @@ void partition::do_chores(wall_time wall) {
   checks_ ? checks_->do_chores() : audit_.step();
   if (fetch_ && fetch_->do_chores())
     wants_disk_ = true;
+}
+
+/// A salvage keeps the records in doubt, so the operator must learn which collections it has left broken.
+void partition::check_salvage() {
+  if (!salvage_check_)
+    salvage_check_ = std::make_unique<collection_check>(parts_.store, all_points(page_tag));
+  salvage_check_->step(parts_.step_records());
+  if (auto finding = salvage_check_->is_done() ? salvage_check_->finding() : ""; !finding.empty())
+    parts_.tally.damage = "after the salvage, " + finding + ". Delete or restore them";
 }
 
 void partition::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {

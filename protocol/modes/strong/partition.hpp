@@ -2,6 +2,7 @@
 // takes the entries of the log and acknowledges them when they are on disk. While it leads, it has a `primary`.
 #pragma once
 
+#include "protocol/modes/strong/checks/collection_check.hpp"
 #include "protocol/modes/strong/checks/primary_checks.hpp"
 #include "protocol/modes/strong/expiry/due_pruning.hpp"
 #include "protocol/modes/strong/log/log_search.hpp"
@@ -83,7 +84,7 @@ public:
   /// See primary::do_chores. A backup only drops due entries and recounts. A step may take long.
   bool has_chores() const {
     return (primary_ ? primary_->has_chores() || checks_->has_chores() : has_due_entries_ || audit_.has_work()) ||
-           wants_pruning(parts_) || (fetch_ && fetch_->has_chores());
+           wants_pruning(parts_) || (fetch_ && fetch_->has_chores()) || checks_salvage();
   }
   /// @pre has_chores(), and the store has written everything.
   void do_chores(wall_time wall);
@@ -99,6 +100,10 @@ public:
 private:
   using owed_answer = std::unique_ptr<std::pair<node_id, log_message>>;
 
+  bool checks_salvage() const {
+    return parts_.settings.is_salvaged && parts_.copy.whole() && !(salvage_check_ && salvage_check_->is_done());
+  }
+  void check_salvage();
   void step_down();
   void end_term();
   void forget_uses_if_empty();
@@ -111,6 +116,7 @@ private:
   std::unique_ptr<primary> primary_;
   std::optional<log_search> search_;  // Instead of a primary, if the roles are unsure.
   std::optional<record_fetch> fetch_; // Instead of a primary, if this copy had lost records at the last ring.
+  std::unique_ptr<collection_check> salvage_check_;
   bool told_extent_ = false; // This process has taken part in the search for the longest log under these roles.
   bool loaded_;              // The replica was here before this process.
   std::optional<uint64_t> term_of_start_;
