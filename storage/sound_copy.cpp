@@ -1,5 +1,7 @@
 #include "storage/sound_copy.hpp"
 
+#include "protocol/convergent/large/rows.hpp"
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 #include "protocol/data/vnode_record.hpp"
@@ -190,8 +192,9 @@ private:
     return failure_;
   }
 
-  /// A crdt vnode keeps nothing in doubt, because an older head or row of a large key would not fit the others. Nor
-  /// does a place that is not in use, whose deletion may have been in the damaged file.
+  /// A large convergent key keeps nothing in doubt, because an older head or row would not fit the others. The row of
+  /// ids only tells that there were such keys. A place that is not in use keeps nothing either, because its deletion
+  /// may have been in the damaged file.
   bool put_in_doubt(std::string_view key, std::string_view value) {
     auto prefix = std::string{key.substr(0, vnode_prefix_bytes)};
     if (auto& keys = in_doubt_[prefix]; keys.size() < rescues_of_vnode_max)
@@ -203,8 +206,13 @@ private:
     if (!record || record->role == protocol::vnode_role::none || record->place_of(vnode_at(place)) != place)
       return true;
     auto is_strong = !record->copying && !record->copied.empty(); // It has the state of a log.
-    auto is_kept = has_pages ? is_strong && protocol::decode_page(value)
-                             : protocol::decode_lww(value) || protocol::view_siblings(value);
+    namespace convergent = protocol::convergent;
+    auto name = key.substr(prefix.size());
+    auto is_small_convergent = convergent::has_form(value, convergent::form::object) && convergent::examine(value) &&
+                               record->losses.remnants.count(std::string{name}) == 0;
+    auto is_kept = !has_pages  ? protocol::decode_lww(value) || protocol::view_siblings(value) || is_small_convergent
+                   : is_strong ? protocol::decode_page(value).has_value()
+                               : name == convergent::row_store::ids_row;
     return !is_kept || put(cf_data, key, value);
   }
 

@@ -1,6 +1,7 @@
 #include "actors/replica/large_key_recovery.hpp"
 
 #include "protocol/convergent/large/lost_rows.hpp"
+#include "protocol/sync/damaged_copy.hpp"
 
 namespace crema {
 
@@ -54,6 +55,13 @@ std::string note_remnant(held_vnode& at, const std::string& key, harmed_key& x, 
 
 result<void> recover_large_keys(held_vnode& at, vnode_table& vnodes, convergent_keys& keys, group_commit& commit) {
   CREMA_TRY(auto found, find_large_keys(at, commit.store()));
+  auto had_large_keys = at.lost.contains(protocol::large_keys_mark) || !found.ids.empty();
+  CREMA_CHECK(keys.with_rows(at, {}, [&](auto& rows) {
+    auto ids = rows.get(convergent::row_store::ids_row);
+    had_large_keys = had_large_keys || protocol::byte_reader{ids}.varint() > 0;
+  }));
+  protocol::mark_large_keys(at.lost, had_large_keys);
+  vnodes.save_record(at); // First, because the row of ids is written anew.
   CREMA_CHECK(keys.with_rows(at, {}, [&found](auto& rows) { convergent::recover_ids(rows, found.ids); }));
   for (auto& entry : found.harmed) {
     std::string sound;
@@ -62,6 +70,7 @@ result<void> recover_large_keys(held_vnode& at, vnode_table& vnodes, convergent_
     CREMA_CHECK(keys.adopt(at, entry.first, sound, {}));
   }
   at.lost.remove(protocol::all_points(protocol::page_tag));
+  protocol::mark_large_keys(at.lost, had_large_keys);
   vnodes.apply_losses(at);
   return {};
 }

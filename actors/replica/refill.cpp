@@ -76,6 +76,8 @@ result<void> take_description(const fill_page& page, const held_vnode& own, held
     return fail(errc::invalid_context, "the clock does not decode");
   copy.node.take_clock(*clock);
   copy.trimmed = std::move(*trimmed);
+  if (own.copy_is_pooled && !(own.remnants.empty() && copy.remnants.empty()))
+    return fail(errc::incomplete, "the remnants of large keys cannot be pooled");
   const auto* obstacle =
       protocol::obstacle_to_refill(extent_of(own), extent_of(copy, page.lost.empty()), own.copies_last_resort);
   return obstacle == nullptr || own.copy_is_pooled ? result<void>{} : fail(errc::incomplete, obstacle);
@@ -103,7 +105,7 @@ std::optional<std::string> joined_key(const std::string& key, const held_vnode& 
     return a && b ? copy.node.joined(*a, *b, at.node.clock()) : std::nullopt;
   }
   // A value in doubt may be older than the clock of its vnode, so that clock must not replace anything.
-  if (at.node.rule() != conflict_rule::crdt && !planted(bug::lost_key_counts_as_deleted)) {
+  if (at.remnants.count(key) == 0 && copy.remnants.count(key) == 0 && !planted(bug::lost_key_counts_as_deleted)) {
     if (at.has_lost(key) && (copy.has_lost(key) || !copy.node.clock().covers(at.trimmed)))
       return protocol::join_encoded(own, copied);
     if (at.has_lost(key) || copy.has_lost(key))
@@ -248,7 +250,8 @@ std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& tas
   });
   at->copy_is_pooled = !task.pooled.empty() && !at->lost.empty();
   if (at->copy_is_pooled && unjoined == task.pooled.end()) {
-    vnodes_.accept_keys_in_doubt(*at);
+    if (!at->lost.contains(protocol::large_keys_mark))
+      vnodes_.accept_keys_in_doubt(*at);
     commit_.write_now(answer);
     return std::nullopt;
   }

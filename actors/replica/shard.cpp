@@ -30,7 +30,7 @@ shard::shard(env_ptr env, std::shared_ptr<storage::store> store, replica_id self
     rules_[static_cast<size_t>(mode)] = make_partition_rules(mode, shard_context{parts_});
   vnodes_.load(clocks, [this](const protocol::bucket& bucket) { return partitions_of(bucket); });
   for (auto& [id, at] : vnodes_.all())
-    if (at.has_lost_rows())
+    if (at.node.rule() == conflict_rule::crdt && !at.lost.empty())
       if (auto recovered = recover_large_keys(at, vnodes_, convergent_, commit_); !recovered)
         commit_.fail(recovered.error().text);
   adopt_ring(env_->first_ring);

@@ -1,6 +1,7 @@
 // How the vnodes of a shard go on with what damage has left of them (docs/internals/damage.md).
 #include "actors/replica/doubt_report.hpp"
 #include "actors/replica/vnode_table.hpp"
+#include "protocol/convergent/object.hpp"
 #include "storage/losses.hpp"
 
 #include <fmt/format.h>
@@ -17,6 +18,10 @@ namespace {
 bool shows_write(std::string_view object, const dot& d) {
   if (auto x = protocol::decode_lww(object))
     return x->id == d;
+  if (protocol::convergent::is_object(object)) {
+    auto writes = protocol::convergent::writes_of(object);
+    return std::any_of(writes.begin(), writes.end(), [&d](auto& x) { return x.first == d; });
+  }
   auto x = protocol::view_siblings(object).value_or(protocol::siblings_view{});
   return x.seen.contains(d) || std::any_of(x.siblings.begin(), x.siblings.end(), [&d](auto& s) { return s.id == d; });
 }
@@ -98,7 +103,8 @@ result<dot_clock> vnode_table::unexplained_dots(const held_vnode& at, const dot_
   storage::status read;
   CREMA_CHECK(to_result(commit_.store().scan_log(at.node.id(), dots.ranges(), [&](const dot& d, std::string_view key) {
     auto is_lost = !key.empty() && at.has_lost(key) && spared.count(key) == 0;
-    auto stored = is_lost ? commit_.store().get(at.node.id(), key) : storage::store::read_result{};
+    auto is_in_doubt = is_lost && at.remnants.count(std::string{key}) == 0; // A remnant may have a part of a write.
+    auto stored = is_in_doubt ? commit_.store().get(at.node.id(), key) : storage::store::read_result{};
     if (!is_lost || shows_write(stored.object.value_or(""), d))
       sound.add(d);
     return (read = stored.what).ok();

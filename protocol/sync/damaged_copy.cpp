@@ -4,6 +4,12 @@
 
 namespace crema::protocol {
 
+void mark_large_keys(key_ranges& lost, bool may_be_lost) {
+  lost.remove_key(std::string{large_keys_mark});
+  if (may_be_lost && !lost.empty())
+    lost.add_key(std::string{large_keys_mark});
+}
+
 refill_outcome outcome_of_refill(const copy_extent& own, const copy_extent& source) {
   refill_outcome out;
   out.lost = own.lost.common_with(source.lost);
@@ -29,6 +35,7 @@ refill_outcome outcome_of_refill(const copy_extent& own, const copy_extent& sour
     else
       out.remnants.emplace(key, std::move(rest));
   }
+  mark_large_keys(out.lost, own.lost.contains(large_keys_mark) || source.lost.contains(large_keys_mark));
   return out;
 }
 

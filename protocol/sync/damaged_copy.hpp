@@ -27,6 +27,12 @@ struct refill_outcome {
   key_remnants remnants;
 };
 
+/// A point beside the lost keys of a crdt vnode: some of them may be large keys, which keep no value in doubt. Pooling
+/// cannot bring those back, so it does not end the damage. It is stored and on the wire.
+constexpr std::string_view large_keys_mark = "r";
+/// Sets or removes that point. It never stays without a lost key.
+void mark_large_keys(key_ranges& lost, bool may_be_lost);
+
 refill_outcome outcome_of_refill(const copy_extent& own, const copy_extent& source);
 
 /// True if `from` has every write that the lost keys of `to` may have had and that its log no longer names.

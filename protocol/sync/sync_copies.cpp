@@ -265,7 +265,7 @@ std::optional<refill_task> sync_planner::last_resort_of(const own_vnode& v) cons
     if (const auto* note = owner == self_ ? nullptr : note_of_linked(owner, v.note.id);
         note != nullptr && !note->damaged() && note->clock.covers(elsewhere))
       return refill_task{v.note.id, owner, false, true};
-  if (damaged.empty() || ring_->find_bucket(v.note.id.bucket)->is_convergent())
+  if (damaged.empty())
     return std::nullopt;
   return refill_task{v.note.id, damaged.front(), false, false, std::move(copies)};
 }

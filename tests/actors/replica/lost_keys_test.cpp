@@ -8,7 +8,7 @@ namespace crema::test::lost_keys_test {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr bucket_id registers = 0, carts = 1, shop = 2;
+constexpr bucket_id registers = 0, carts = 1, shop = 2, boards = 3;
 constexpr int keys = 30;
 
 std::string key(int i) { return "{t}" + std::to_string(100 + i); }
@@ -20,6 +20,7 @@ protected:
     all.push_back(bucket("shop", shop, conflict_rule::lww, durability::fsync, 3, 2, 2));
     all.back().mode = protocol::bucket_mode::strong;
     all.back().in_one_partition = true;
+    all.push_back(bucket("boards", boards, conflict_rule::crdt, durability::fsync, 3, 2, 2));
     return all;
   }
 
@@ -32,22 +33,23 @@ protected:
 
   static client_request command(const std::vector<std::string_view>& words) {
     client_request r;
-    r.what = client_request::kind::run;
-    r.bucket = shop;
+    r.what = GetParam() == shop ? client_request::kind::run : client_request::kind::amend;
+    r.bucket = GetParam();
     r.key = words[1];
     r.value = protocol::strong::encode_command(words);
     return r;
   }
+  static bool takes_commands() { return GetParam() == shop || GetParam() == boards; }
   /// Each key has its name as its value.
   bool write(size_t node, const std::string& name) {
-    return c.ask(node, GetParam() == shop ? command({"set", name, name}) : put(name, name, GetParam()), 20s).status ==
+    return c.ask(node, takes_commands() ? command({"set", name, name}) : put(name, name, GetParam()), 20s).status ==
            errc::ok;
   }
   std::string read(size_t node, const std::string& name) {
-    auto told = c.ask(node, GetParam() == shop ? command({"get", name}) : get(name, GetParam()), 20s);
+    auto told = c.ask(node, takes_commands() ? command({"get", name}) : get(name, GetParam()), 20s);
     if (told.status != errc::ok)
       return "error";
-    if (GetParam() == shop)
+    if (takes_commands())
       return protocol::strong::decode_reply(told.values.at(0).value).value().text;
     return told.values.size() == 1 ? told.values[0].value : std::to_string(told.values.size()) + " values";
   }
@@ -82,6 +84,19 @@ protected:
       c.link_with_all(node);
     }
     c.run_for(15s);
+  }
+
+  void salvage() {
+    for (size_t node = 0; node < 3; ++node)
+      c.kill(node);
+    c.cluster.storage.on_damage = config::on_damage::salvage;
+    start({0, 1, 2});
+  }
+  void store_at(size_t node, vnode_id in, const std::string& name, const std::string& record) {
+    auto store = storage::open_memory(c.nodes[node].disk);
+    auto batch = store->make_batch();
+    batch->replace(in, name, record);
+    ASSERT_TRUE(store->write(*batch).ok());
   }
 
   void expect_whole(std::initializer_list<size_t> nodes, int count = keys) {
@@ -161,7 +176,7 @@ TEST_P(LostKeys, AReplicaThatIsTooOldToRepairIsPooledToo) {
   expect_whole({0, 1, 2}, keys + 3);
 }
 
-INSTANTIATE_TEST_SUITE_P(AllModes, LostKeys, testing::Values(registers, carts, shop));
+INSTANTIATE_TEST_SUITE_P(AllModes, LostKeys, testing::Values(registers, carts, shop, boards));
 
 class LostStrongKeys : public LostKeys {};
 
@@ -197,10 +212,7 @@ TEST_P(LostStrongKeys, ADeletedKeyInDoubtDoesNotReturn) {
   EXPECT_EQ(c.ask(0, command({"del", key(keys - 1)}), 20s).status, errc::ok);
   for (size_t node = 0; node < 3; ++node) {
     lose(node, keys - 1, keys);
-    auto store = storage::open_memory(c.nodes[node].disk);
-    auto batch = store->make_batch();
-    batch->replace(place(node), key(keys - 1), old);
-    ASSERT_TRUE(store->write(*batch).ok());
+    store_at(node, place(node), key(keys - 1), old);
   }
   start({0, 1, 2});
   expect_whole({0, 1, 2}, keys - 1);
@@ -214,11 +226,43 @@ TEST_P(LostStrongKeys, OnlyAnOperatorGivesUpAKeyThatAllReplicasHaveLost) {
     lose(node, 9, 10);
   start({0, 1, 2});
   EXPECT_EQ(read(0, key(0)), "error");
-  for (size_t node = 0; node < 3; ++node)
-    c.kill(node);
-  c.cluster.storage.on_damage = config::on_damage::salvage;
-  start({0, 1, 2});
+  salvage();
   expect_whole({0, 1, 2}, 9);
+}
+
+TEST_P(LostStrongKeys, PoolingRevivesNoDeletedKey) {
+  auto old = storage::open_memory(c.nodes[0].disk)->get(place(0), key(5)).object.value();
+  EXPECT_EQ(c.ask(0, command({"del", key(5)}), 20s).status, errc::ok);
+  for (size_t node = 0; node < 3; ++node)
+    lose(node, 5, 6, keys);
+  store_at(1, place(1), key(5), old);
+  start({0, 1, 2});
+  EXPECT_EQ(read(0, key(5)), "error");
+  EXPECT_NE(c.log.str().find("they have 30 keys"), std::string::npos) << c.log.str();
+}
+
+TEST_P(LostStrongKeys, ABrokenCollectionIsNotPooledAndASalvageNamesIt) {
+  for (int i = 100; i < 200; ++i)
+    ASSERT_EQ(c.ask(0, command({"sadd", "{t}100s", std::string(100, 'x') + std::to_string(i)}), 20s).status, errc::ok);
+  for (size_t node = 0; node < 3; ++node) { // Two pages change places, which the counts do not show.
+    lose(node, 0, 0, keys);
+    auto pages = storage::place_of_pages(place(node));
+    std::vector<std::pair<std::string, std::string>> two;
+    auto scanned = storage::open_memory(c.nodes[node].disk)->scan(pages, {}, [&two](auto name, auto page) {
+      two.emplace_back(name, page);
+      return two.size() < 2;
+    });
+    ASSERT_TRUE(scanned.ok());
+    store_at(node, pages, two.at(0).first, two.at(1).second);
+    store_at(node, pages, two.at(1).first, two.at(0).second);
+  }
+  const std::string finding = "the pages of these collections do not fit together: \"{t}100s\"";
+  start({0, 1, 2});
+  EXPECT_EQ(read(0, key(0)), "error");
+  EXPECT_NE(c.log.str().find("cannot be served: " + finding), std::string::npos) << c.log.str();
+  salvage();
+  EXPECT_EQ(read(0, key(0)), key(0));
+  EXPECT_NE(c.log.str().find("after the salvage, " + finding), std::string::npos) << c.log.str();
 }
 
 INSTANTIATE_TEST_SUITE_P(Strong, LostStrongKeys, testing::Values(shop));
@@ -342,5 +386,22 @@ TEST_P(LostLeaderlessKeys, AnEmptyDiskIsNoLastResort) {
 }
 
 INSTANTIATE_TEST_SUITE_P(BothRules, LostLeaderlessKeys, testing::Values(registers, carts));
+
+class LostConvergentKeys : public LostKeys {};
+
+TEST_P(LostConvergentKeys, BesideALargeKeyOnlyAnOperatorAcceptsThePooledKeys) {
+  for (const auto* member : {"a", "b", "c"})
+    ASSERT_EQ(c.ask(0, command({"hset", "{t}large", member, std::string(3000, 'x')}), 20s).status, errc::ok);
+  c.run_for(10s);
+  for (int node = 0; node < 3; ++node)
+    lose(static_cast<size_t>(node), 10 * node, 10 * node + 10, keys);
+  start({0, 1, 2});
+  c.run_for(30s);
+  EXPECT_EQ(read(0, key(0)), "error");
+  salvage();
+  expect_whole({0, 1, 2});
+}
+
+INSTANTIATE_TEST_SUITE_P(Convergent, LostConvergentKeys, testing::Values(boards));
 
 } // namespace crema::test::lost_keys_test
