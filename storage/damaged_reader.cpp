@@ -11,26 +11,24 @@ namespace crema::storage {
 
 namespace {
 
-/// Enough to tell keys apart that are 64 bytes longer than this one.
-size_t halvings_near(const std::string& key) { return 8 * (key.size() + 64); }
-
-/// The average of two keys, read as fractions in base 256. It is one byte longer than the longer of them.
-std::string midpoint(std::string low, std::string high) {
-  auto size = std::max(low.size(), high.size()) + 1;
-  low.resize(size);
-  high.resize(size);
-  unsigned carry = 0;
-  for (auto i = size; i-- > 0; carry >>= 8) {
-    carry += static_cast<uint8_t>(low[i]) + static_cast<uint8_t>(high[i]);
-    low[i] = static_cast<char>(carry);
+/// Moves `low` and `high` together. `is_low` holds up to some key between them, and not behind it. The search finds
+/// that key byte by byte, so no result is much longer than a stored key, and each can begin the next search.
+void narrow(std::string& low, std::string& high, const std::function<bool(const std::string&)>& is_low) {
+  constexpr size_t highest_bytes_max = 64; // If `is_low` holds for all keys in front of some key, none is the last.
+  auto holds = [&](const std::string& key) {
+    if (low < key && key < high)
+      (is_low(key) ? low : high) = key;
+    return key < high;
+  };
+  std::string key;
+  for (size_t highest_bytes = 0;
+       highest_bytes < highest_bytes_max && key.size() < 2 * key_bytes_max && holds(key + '\0');) {
+    unsigned byte = 0;
+    for (unsigned bit = 0x80; bit > 0; bit >>= 1)
+      byte |= holds(key + static_cast<char>(byte | bit)) ? bit : 0;
+    key.push_back(static_cast<char>(byte));
+    highest_bytes = byte == 0xff ? highest_bytes + 1 : 0;
   }
-  for (auto& byte : low) {
-    carry = carry << 8 | static_cast<uint8_t>(byte);
-    byte = static_cast<char>(carry >> 1);
-    carry &= 1;
-  }
-  low.erase(low.find_last_not_of('\0') + 1);
-  return low;
 }
 
 } // namespace
@@ -78,15 +76,15 @@ std::pair<std::string, std::string> damaged_reader::find_damage(std::string firs
     first.assign(key).push_back('\0');
     return goes_on = visit(key, value);
   };
-  for (auto left = halvings_near(first); left > 0; --left) {
-    auto key = midpoint(first, high);
-    if (key <= first || high <= key)
-      break;
-    auto is_sound = walk(std::string{first}, key, take).ok();
-    if (!goes_on)
-      return {first, first};
-    (is_sound ? first : high) = key;
-  }
+  auto low = first;
+  narrow(low, high, [&](const std::string& key) {
+    auto is_sound = goes_on && (key <= first || walk(std::string{first}, key, take).ok());
+    if (is_sound && goes_on)
+      first = std::max(first, key);
+    return is_sound;
+  });
+  if (!goes_on)
+    return {first, first};
   return {std::move(first), end_of_damage(high)};
 }
 
@@ -102,12 +100,7 @@ std::string damaged_reader::end_of_damage(const std::string& bad) const {
   for (auto size = bad.size(); size > 0 && high == after_all_keys(); --size)
     if (auto key = prefix_end(bad.substr(0, size)); key && *key < high)
       (is_behind(*key) ? high : low) = *key;
-  for (auto left = halvings_near(bad); left > 0; --left) {
-    auto key = midpoint(low, high);
-    if (key <= low || high <= key)
-      break;
-    (is_behind(key) ? high : low) = key;
-  }
+  narrow(low, high, [&](const std::string& key) { return !is_behind(key); });
   return high;
 }
 

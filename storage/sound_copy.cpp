@@ -85,6 +85,7 @@ private:
     if (which == cf_data)
       lost.add(new_losses_ = view_.doubtful.common_with({next_, after_all_keys}));
     std::map<std::string, size_t> ranges_by_vnode;
+    std::string last_end; // Adjacent bad blocks are one range.
     auto can_free_space = [&] { return frees_ != nullptr && which != cf_meta && unfreed_bytes_ > frees_->step_bytes; };
     auto take = [&](std::string_view key, std::string_view value) {
       next_.assign(key).push_back('\0');
@@ -108,13 +109,15 @@ private:
       CREMA_CHECK(failure_);
       if (began == next_)
         continue;
-      if (auto vnode = began.substr(0, vnode_prefix_bytes); ++ranges_by_vnode[vnode] > ranges_of_vnode_max)
+      auto vnode = began.substr(0, vnode_prefix_bytes);
+      if (began != last_end && ++ranges_by_vnode[vnode] > ranges_of_vnode_max)
         next_ = std::max(next_, prefix_end(vnode).value_or(after_all_keys));
-      lost.add(began, next_);
+      lost.add(began, last_end = next_);
       if (which == cf_data) {
         new_losses_.add(began, next_);
         original.walk_around_damage(began, next_, [this](auto key, auto value) { return put_in_doubt(key, value); });
       }
+      CREMA_CHECK(write()); // It notices a request to stop, even if no record is left to fill a batch.
     }
     next_ = after_all_keys;
     return frees_ != nullptr && which != cf_meta ? free_passed(which) : rescue_keys();

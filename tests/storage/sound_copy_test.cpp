@@ -64,6 +64,18 @@ protected:
     return all;
   }
 
+  /// @returns the file with their values, which must be the largest one.
+  fs::path add_keys(size_t count, size_t bytes) {
+    change([&](write_batch& batch) {
+      for (size_t i = 0; i < count; ++i)
+        put(batch, {1, 2}, name(i), bytes);
+    });
+    change([](write_batch&) {});
+    auto all = files();
+    auto size_of = [this](const fs::path& x) { return fs::file_size(directory / "original" / x); };
+    return *std::max_element(all.begin(), all.end(), [&](auto& a, auto& b) { return size_of(a) < size_of(b); });
+  }
+
   result<sound_copy> copy_after(const std::function<void(const fs::path& db)>& harm) const {
     fs::remove_all(directory / "db");
     fs::remove_all(directory / "copy");
@@ -134,6 +146,32 @@ TEST_F(SoundCopy, ABadBlockCostsOnlyItsKeys) {
     EXPECT_EQ(lost.count("2" + key), 1U);
     EXPECT_LE(lost.size(), lost_max);
   }
+}
+
+// These would not end if the search for a range began with ever longer keys.
+TEST_F(SoundCopy, AMegabyteOfZerosCostsOnlyItsKeys) {
+  constexpr size_t zeros = 1200 << 10;
+  for (auto [count, bytes] : {std::pair<size_t, size_t>{4000, 500}, {500, 5000}}) { // Table blocks, then large values.
+    auto file = add_keys(count, bytes);
+    auto made = copy_after([&](const fs::path& db) {
+      std::fstream{db / file, std::ios::in | std::ios::out | std::ios::binary}.seekp(100'000)
+          << std::string(zeros, '\0');
+    });
+    ASSERT_TRUE(made) << made.error().text;
+    EXPECT_NEAR(lost_keys().size(), zeros / bytes, zeros / bytes / 8);
+  }
+}
+
+TEST_F(SoundCopy, ManySeparateBadBlocksCostOnlyTheirKeys) {
+  constexpr size_t bad_blocks = 100, keys_of_block = 8;
+  auto file = add_keys(4000, 500);
+  auto made = copy_after([&](const fs::path& db) {
+    auto bytes = contents_of(db / file);
+    for (size_t i = 0; i < bad_blocks; ++i)
+      flip(db / file, bytes.find(model[{{1, 2}, name(2 * keys_of_block * i)}].substr(50, 30)));
+  });
+  ASSERT_TRUE(made) << made.error().text;
+  EXPECT_NEAR(lost_keys().size(), bad_blocks * keys_of_block, bad_blocks);
 }
 
 TEST_F(SoundCopy, ADamagedFileCostsNoRecordOfTheOthers) {
