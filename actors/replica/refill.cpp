@@ -275,15 +275,34 @@ void refill::abandon_fill(vnode_id vnode, const answer_fn& answer) {
     set_copying(*at, std::nullopt, answer);
 }
 
+/// The copy of a damaged vnode frees the old one, so it may use the disk's reserve. Like a large write, it may take a
+/// third of the room. A copy that has not fitted is not tried again before it can get further.
+bool refill::has_room_for(const held_vnode& at, const fill_page& page) {
+  const auto& disks = env_->shared->disks;
+  auto is_taken = std::all_of(page.keys.begin(), page.keys.end(), [&](const auto& k) {
+    return disks.takes_copy(k.object.size()) || !protocol::adds_value(k.object);
+  });
+  if (at.lost.empty())
+    return is_taken;
+  auto& size = repairs_[at.id];
+  auto stored = page.stage == fill_stage::begin ? 0 : size.copied_bytes;
+  size.copied_bytes = stored;
+  for (const auto& k : page.keys)
+    size.copied_bytes += k.key.size() + k.object.size();
+  auto needed = std::max(size.copied_bytes, size.refused_bytes);
+  if (is_taken || 3 * needed <= disks.own_state().room + stored)
+    return true;
+  size.refused_bytes = needed;
+  return false;
+}
+
 result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& answer) {
   auto* at = vnodes_.find(page.vnode()).value_or(nullptr);
   if (at == nullptr || !at->progress)
     return fail(errc::not_owner, "not being filled");
   if (!at->progress->expects(page))
     return fail(errc::invalid_context, "an answer to another question");
-  if (std::any_of(page.keys.begin(), page.keys.end(), [this](const auto& k) {
-        return !env_->shared->disks.takes_copy(k.object.size()) && protocol::adds_value(k.object);
-      }))
+  if (!has_room_for(*at, page))
     return fail(errc::no_space, "the disk is full"); // Only this node's anti-entropy hears it.
   // The source may have dropped final runs, which this replica could not tell its peers.
   if (at->node.rule() == conflict_rule::crdt && !convergent_.uses_periods() && page.epoch > vnodes_.ring().epoch)
@@ -359,6 +378,7 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
     copy.joined_copies = std::move(at.joined_copies);
   at = std::move(copy);
   vnodes_.save_record(at);
+  repairs_.erase(at.id);
   ++filled_;
   return {};
 }

@@ -28,7 +28,13 @@ public:
   }
 
 private:
+  struct repair_size {
+    uint64_t copied_bytes = 0;
+    uint64_t refused_bytes = 0; ///< The size at which an earlier copy has found no room.
+  };
+
   result<void> replace_heads(held_vnode& at, fill_page& page, const answer_fn& answer);
+  bool has_room_for(const held_vnode& at, const fill_page& page);
   result<void> take_place(held_vnode& at, held_vnode copy, const answer_fn& answer);
   result<void> forget_lost_writes(held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,
                                   const answer_fn& answer);
@@ -46,6 +52,7 @@ private:
   catch_up_pages& pages_;
   convergent_keys& convergent_;
   uint64_t filled_ = 0, resumed_ = 0;
+  std::map<vnode_id, repair_size> repairs_; // The copies of damaged vnodes.
 };
 
 } // namespace crema

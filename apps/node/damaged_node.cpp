@@ -249,7 +249,8 @@ int repair_node(const process& self, const config::cluster_config& config, const
   return node_failed;
 }
 
-std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged) {
+std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged,
+                            protocol::disk_level disk) {
   constexpr size_t named_max = 3;
   if (damaged.empty())
     return {};
@@ -261,9 +262,12 @@ std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_
   }
   if (damaged.size() > named_max)
     names.push_back(fmt::format("{} more", damaged.size() - named_max));
-  return fmt::format("it has lost keys of {}, and waits for another replica to bring them back. If none has them, "
-                     "restore its directory or salvage its data ({})",
-                     fmt::join(names, ", "), damage_guide);
+  // A disk that is only low may lack room too: it is exhausted during each copy, which is then deleted.
+  const auto* advice = disk == protocol::disk_level::ample
+                           ? "If none has them, restore its directory or salvage its data"
+                           : "That needs room for a copy of each partition, and its disk is short of space: add some";
+  return fmt::format("it has lost keys of {}, and waits for another replica to bring them back. {} ({})",
+                     fmt::join(names, ", "), advice, damage_guide);
 }
 
 join_end find_cluster_again(const process& self, const config::cluster_config& config, const config::node_config& me,

@@ -9,6 +9,7 @@
 
 #include "apps/node/history_keeper.hpp"
 #include "apps/node/process.hpp"
+#include "protocol/link/disk_level.hpp"
 #include "storage/data_directory.hpp"
 
 namespace crema {
@@ -26,7 +27,8 @@ int repair_node(const process& self, const config::cluster_config& config, const
                 history_keeper& history, const std::string& damage);
 
 /// The text for the status while vnodes lack records.
-std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged);
+std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged,
+                            protocol::disk_level disk);
 
 /// Waits for a member, because a node that a repair has emptied must not found a cluster.
 join_end find_cluster_again(const process& self, const config::cluster_config& config, const config::node_config& me,

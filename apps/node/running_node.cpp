@@ -189,7 +189,7 @@ void running_node::watch_losses() {
   auto damaged = storage::damaged_vnodes(*store_);
   if (!damaged)
     return self_.log->error("{}", damaged.error().text);
-  auto before = std::exchange(losses_, describe_losses(*ring_.get(), *damaged));
+  auto before = std::exchange(losses_, describe_losses(*ring_.get(), *damaged, env_->shared->disks.own()));
   if (!before && !damaged->empty())
     env_->record({protocol::event_kind::repair, me_.name + " runs on the sound part of its data: " + *losses_});
   if (!damaged->empty() || env_->config.storage.on_damage == config::on_damage::salvage)

@@ -199,6 +199,38 @@ class SelfRepair(RepairCase):
             self.wait_repaired(node, values=values)
             self.assertNotIn("starts empty", node.log_text())
 
+    def damage_on_exhausted_disk(self, values):
+        """Returns n1, which has lost keys and has 4 MB of room, and its disk."""
+        disks.own_mounts(self)
+        disk = disks.Disk(self, self.directory() / "disk", 128)
+        cluster = self.filled(EVENTUAL_AND_CAUSAL[:1], each=[{"data_dir": str(disk.path)}, {}, {}], storage={"memtable_mb": 1, "reserve_mb": 16})
+        node = cluster["n1"]
+        self.fill(node, values=values)
+        self.assertEqual(node.ctl("sync-point").returncode, 0)
+        flip_bit_of(node, "key-150")
+        (disk.path / "db/BALLAST").unlink(missing_ok=True)
+        disk.resize((shutil.disk_usage(disk.path).used >> 20) + 5)
+        file = data_of(node) / "identity.json"  # As if a read had met the block.
+        file.write_text(json.dumps({**json.loads(file.read_text()), "damage": "block checksum mismatch"}))
+        node.start()
+        wait_until(lambda: node.check_runs() or "runs on the sound part" in node.log_text(), HEALS, "the copy has ended")
+        return node, disk
+
+    def test_lost_keys_come_back_into_the_reserve_of_a_full_disk(self):
+        node, _ = self.damage_on_exhausted_disk(VALUES)
+        self.wait_repaired(node)
+        self.assertEqual(node.status()["counters"]["disk_level"], 3, "the disk is exhausted")
+
+    def test_a_repair_that_does_not_fit_asks_for_space(self):
+        values = {**VALUES, **{f"more-{i}": os.urandom(20000) for i in range(2500)}}  # 3 MB in each partition.
+        node, disk = self.damage_on_exhausted_disk(values)
+        wait_until(lambda: node.ready() and node.status()["counters"]["syncs_failed"] >= 3, HEALS, "copies are refused")
+        damage = incidents(node, node.name)["damage"]
+        self.assertIn("short of space", damage)
+        self.assertNotIn("salvage", damage)
+        disk.resize(128)
+        self.wait_repaired(node, values=values)
+
     def test_a_key_without_another_replica_costs_only_its_partition(self):
         cluster = self.filled([{"name": "scratch", "db": 0, "n": 1, "sloppy": False}], size=2)
         for node in cluster:
