@@ -275,8 +275,9 @@ void refill::abandon_fill(vnode_id vnode, const answer_fn& answer) {
     set_copying(*at, std::nullopt, answer);
 }
 
-/// The copy of a damaged vnode frees the old one, so it may use the disk's reserve. Like a large write, it may take a
-/// third of the room. A copy that has not fitted is not tried again before it can get further.
+/// The copy of a damaged vnode frees the old one, so it may use the disk's reserve, but for an eighth. Like a large
+/// write, it may take a third of that room. The parts of a refused copy hold space until a compaction. So the copies of
+/// a shard take turns, and one that has not fitted is not tried again before it can get further.
 bool refill::has_room_for(const held_vnode& at, const fill_page& page) {
   const auto& disks = env_->shared->disks;
   auto is_taken = std::all_of(page.keys.begin(), page.keys.end(), [&](const auto& k) {
@@ -289,11 +290,18 @@ bool refill::has_room_for(const held_vnode& at, const fill_page& page) {
   size.copied_bytes = stored;
   for (const auto& k : page.keys)
     size.copied_bytes += k.key.size() + k.object.size();
-  auto needed = std::max(size.copied_bytes, size.refused_bytes);
-  if (is_taken || 3 * needed <= disks.own_state().room + stored)
+  if (is_taken)
     return true;
-  size.refused_bytes = needed;
-  return false;
+  auto disk = disks.own_state();
+  auto needed = std::max(size.copied_bytes, size.refused_bytes);
+  auto fits = 3 * needed + disk.reserve / 8 <= disk.room + stored;
+  auto has_turn = std::none_of(repairs_.begin(), repairs_.end(), [&](const auto& x) {
+    const auto* other = vnodes_.find(x.first).value_or(nullptr);
+    return other != nullptr && other != &at && other->copying && x.second.copied_bytes > 0;
+  });
+  if (!fits || !has_turn)
+    size = {0, needed};
+  return fits && has_turn;
 }
 
 result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& answer) {
