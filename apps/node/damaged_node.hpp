@@ -9,6 +9,7 @@
 
 #include "apps/node/history_keeper.hpp"
 #include "apps/node/process.hpp"
+#include "protocol/link/disk_level.hpp"
 #include "storage/data_directory.hpp"
 
 namespace crema {
@@ -31,7 +32,8 @@ std::optional<int> salvage_node(const process& self, const config::cluster_confi
                                 const config::node_config& me, history_keeper& history);
 
 /// The text for the status while vnodes lack records.
-std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged);
+std::string describe_losses(const protocol::ring& ring, const std::vector<vnode_id>& damaged,
+                            protocol::disk_level disk);
 
 /// Waits for a member, because a node that a repair has emptied must not found a cluster.
 join_end find_cluster_again(const process& self, const config::cluster_config& config, const config::node_config& me,
