@@ -1,5 +1,6 @@
 #include "protocol/link/relay_routes.hpp"
 #include "protocol/message_version.hpp"
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -551,8 +552,8 @@ struct unsettled_cluster : cluster {
   void expect_writes_to_former_owners() {
     auto epoch_of = [this](node_id x) { return facts.plan.state.progress[x].epoch; };
     size_t shared = 0;
-    for (partition_id p = 0; p < now.partitions(); ++p) {
-      const auto& b = now.buckets[0];
+    const auto& b = now.buckets[0];
+    for (auto p : partitions_in_use(now, b)) {
       auto is_shared = first.owns(node_id{3}, p, b) && first.owns(node_id{4}, p, b);
       shared += is_shared ? 1 : 0;
       if (is_shared) {
