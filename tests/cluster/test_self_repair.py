@@ -203,7 +203,8 @@ class SelfRepair(RepairCase):
         """Returns n1, which has lost keys and has 4 MB of room, and its disk."""
         disks.own_mounts(self)
         disk = disks.Disk(self, self.directory() / "disk", 128)
-        cluster = self.filled(EVENTUAL_AND_CAUSAL[:1], each=[{"data_dir": str(disk.path)}, {}, {}], storage={"memtable_mb": 1, "reserve_mb": 16})
+        cluster = self.filled(EVENTUAL_AND_CAUSAL[:1], each=[{"data_dir": str(disk.path)}, {}, {}],
+                              storage={"memtable_mb": 1, "reserve_mb": 16})
         node = cluster["n1"]
         self.fill(node, values=values)
         self.assertEqual(node.ctl("sync-point").returncode, 0)

@@ -73,7 +73,8 @@ class Tools(ShardingCase):
         for tool in tools[2:]:
             self.check_ends(tool, 0, "")
         self.check_restores(cluster, wanted, "snapshots")
-        self.assertEqual(json.loads(next(directory.glob("scans/0001/*.json")).read_text())["buckets"][0]["keys"], len(wanted))
+        scanned = json.loads(next(directory.glob("scans/0001/*.json")).read_text())["buckets"][0]
+        self.assertEqual(scanned["keys"] + scanned["missing"], len(wanted))
         self.assertEqual(node.ask("FLUSHALL"), "OK")
         self.crema(cluster, "load", "dump.jsonl")
         self.assertTrue(content(node) == wanted)

@@ -515,7 +515,7 @@ class Topology(ClusterCase):
         for name in "n2", "n3":
             cluster[name].pause()
         removal = json.dumps([{"remove": "n2"}, {"remove": "n3"}])
-        wait_until(lambda: "can be reached" not in str(cluster["n1"].ask("KV.TOPOLOGY", "FORCE", removal)), 20, "n1 gives them up")
+        wait_until(lambda: "next_epoch" in str(cluster["n1"].ask("KV.TOPOLOGY", "FORCE", removal)), 20, "n1 gives them up")
         self.ctl(cluster["n1"], "force-epoch", "remove", "n2", "n3", "--yes")
         self.assertEqual(cluster["n1"].ask("SET", "k", "v"), "OK")
 

@@ -158,7 +158,8 @@ TEST_F(SoundCopy, AMegabyteOfZerosCostsOnlyItsKeys) {
           << std::string(zeros, '\0');
     });
     ASSERT_TRUE(made) << made.error().text;
-    EXPECT_NEAR(lost_keys().size(), zeros / bytes, zeros / bytes / 8);
+    auto zeroed_keys = static_cast<double>(zeros) / static_cast<double>(bytes);
+    EXPECT_NEAR(static_cast<double>(lost_keys().size()), zeroed_keys, zeroed_keys / 8);
   }
 }
 
