@@ -151,8 +151,11 @@ result<void> rdb_output::write_part(const std::string& key, const collection_par
     if (words[0] == "xadd" && !std::all_of(words.begin(), words.end(), commands::rdb::listpack_writer::is_portable))
       unportable_key_ = key;
   }
-  if (!part.last && collection_->body.size() > memory_bytes_max)
-    return waiting_.append(std::exchange(collection_->body, {}));
+  if (!part.last && collection_->body.size() > memory_bytes_max) {
+    std::string body;
+    body.swap(collection_->body);
+    return waiting_.append(body);
+  }
   if (!part.last || part.cancelled || (collection_->type() == value_type::hash && collection_->count() == 0))
     return {};
   collection_->finish();

@@ -116,7 +116,10 @@ private:
   result<void> copy_bytes(uint64_t size, std::string& to) {
     CREMA_CHECK(read_bytes(in_, size, [&](std::string_view bytes) {
       to += bytes;
-      return out_.size() < buffer_bytes_max ? result<void>{} : file_.append(std::exchange(out_, {}));
+      std::string full;
+      if (out_.size() >= buffer_bytes_max)
+        full.swap(out_);
+      return full.empty() ? result<void>{} : file_.append(full);
     }));
     return {};
   }
