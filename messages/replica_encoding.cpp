@@ -1,35 +1,8 @@
 // The bytes of batches. On the wire; a change takes a new message_version.
 //
-//   batch     varint count | operations or answers
-//   operation kind | varint request | varint bucket | varint partition | bytes key, and then
-//             put    bytes value | varint ttl | varint time | varint expiry, since version 14
-//                    | bytes past, since version 15 | bytes context, if the kind says so
-//                    | varint sole source, since version 31
-//             amend  as put, since version 16
-//             get, digest, outline  if the kind says so: bytes context | bytes past, since version 22
-//                    | varint sole source, varint time, since version 31
-//             get    then, if the kind says so: bytes selection, since version 30
-//             apply  bytes delta | u64 replica id | varint counter | u64 time
-//             everywhere  bytes clocks, since version 15 | if the kind says so: bytes members, u64 time
-//             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
-//                    | varint settled below, since version 25
-//             follower_read  bytes request | varint term | varint index, since version 15
-//             pause  varint milliseconds, since version 17
-//             probe  u64 client | varint number | varint time, since version 26
-//             piece  bytes data, since version 28
-//             round_read  bytes part, since version 31
-//   answer    kind | varint request | u64 sole source, if the kind says so, and then
-//             given   u64 replica id | varint counter | u64 time | bytes delta
-//             written varint time | varint lead of the clock, if the kind says so
-//             object, outline  u64 digest | u64 clock, if the kind says so | bytes object
-//             digest  u64 digest | u64 clock, if the kind says so
-//             refused status | u64 time | bytes reason
-//             ran     varint time | unless it is 0, varint term and varint index | bytes reply
-//                     | u64 hot key, if the kind says so
-//             progress  varint time, since version 26
-//             piece   bytes data, since version 28
-//
-// The kind's byte holds the flags as well. bytes: varint size, then so many.
+// A batch is a varint count, followed by its operations or answers. The first byte of such an item has its kind in the
+// lower half, and flags in the upper half. op_layout() and answer_layout() state the rest, for both directions.
+// A number is a varint unless it is marked as u64. A string is a varint size followed by its bytes.
 #include "messages/replica.hpp"
 
 #include "base/bytes.hpp"
@@ -39,82 +12,37 @@
 
 namespace crema {
 
-using protocol::bug;
 using protocol::byte_reader;
 using protocol::byte_writer;
-using protocol::planted;
 
 namespace {
-
-constexpr uint8_t kind_mask = 0x0f;
-constexpr uint8_t flag_remove = 0x10;   // put
-constexpr uint8_t flag_context = 0x20;  // put, get, digest, outline
-constexpr uint8_t flag_any_time = 0x40; // put, apply
-constexpr uint8_t flag_fallback = 0x80; // every operation
-constexpr uint8_t flag_durable = 0x80;  // given, progress
-constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written since version 19
-constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
-constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
-constexpr uint8_t flag_long = 0x10;     // progress
-constexpr uint8_t flag_crossed = 0x10;  // ran
-constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
-constexpr uint8_t flag_selects = 0x10;  // get, since version 30
-constexpr uint8_t flag_in_order = 0x10; // apply, since version 31
-constexpr uint8_t flag_holdable = 0x20; // apply, since version 31
-constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
-constexpr uint8_t flag_lead = 0x20;     // written, since version 31
-constexpr uint8_t flag_hot_key = 0x20;  // ran, since version 31
-constexpr uint8_t flag_source = 0x10;   // given, object, outline, digest, since version 31
-
-constexpr bool reads(replica_op::kind what) {
-  using kind = replica_op::kind;
-  return what == kind::get || what == kind::digest || what == kind::outline;
-}
-constexpr uint8_t flags_of(replica_op::kind what) {
-  using kind = replica_op::kind;
-  return flag_fallback | (what == kind::put                            ? flag_remove | flag_context | flag_any_time
-                          : what == kind::apply || what == kind::amend ? flag_any_time
-                          : reads(what)                                ? flag_context | flag_by_clock
-                          : what == kind::everywhere                   ? flag_context
-                          : what == kind::run                          ? flag_pieces
-                                                                       : 0);
-}
-constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
-  using kind = replica_answer::kind;
-  uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
-  uint8_t of_refusals = version >= first_with_awaited_replies ? flag_not_run : 0;
-  uint8_t of_replies =
-      (version >= first_with_transactions ? flag_crossed : 0) | (version >= first_with_lock_modes ? flag_hot_key : 0);
-  return what == kind::given                             ? flag_durable | of_writes
-         : what == kind::written                         ? of_writes
-         : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
-         : what == kind::digest                          ? flag_clock
-         : what == kind::refused                         ? of_refusals
-         : what == kind::ran                             ? of_replies
-         : what == kind::progress                        ? flag_long | flag_durable
-                                                         : 0;
-}
-
-constexpr uint8_t session_flags_of(replica_answer::kind what, uint16_t version) {
-  using kind = replica_answer::kind;
-  auto has_source = what == kind::given || what == kind::object || what == kind::outline || what == kind::digest;
-  return version < first_with_sites ? 0 : has_source ? flag_source : what == kind::written ? flag_lead : 0;
-}
-
-/// The two kinds have no free bit in common.
-constexpr uint8_t cut_off_flag_of(replica_answer::kind what, uint16_t version) {
-  using kind = replica_answer::kind;
-  return version < first_with_sites ? 0 : what == kind::given ? 0x20 : what == kind::written ? 0x10 : 0;
-}
 
 constexpr uint16_t first_with_expiry = 14;
 constexpr uint16_t first_with_outline = 14;
 constexpr uint16_t first_with_copy_numbers = 23;
 constexpr uint16_t first_with_ordered_fills = 31;
 
+constexpr uint8_t kind_mask = 0x0f;
 constexpr size_t op_bytes_min = 5;
 constexpr size_t answer_bytes_min = 2;
 constexpr size_t fixed_bytes = 64; // Of an operation or answer, at most, beside its strings.
+
+/// Marks a field that travels as eight bytes.
+template <class T>
+struct u64 {
+  T& value;
+};
+template <class T>
+u64(T&) -> u64<T>;
+
+template <class T>
+bool is_default(const T& x) {
+  return x == T{};
+}
+template <class T>
+bool is_default(u64<T> x) {
+  return is_default(x.value);
+}
 
 /// Older coordinators pass over an incomplete owner as newer ones do over a full one. They take `busy` for the outcome
 /// of a request, although an earlier copy may have run.
@@ -124,307 +52,253 @@ errc status_for(uint16_t version, const replica_answer& x) {
   return x.status == errc::busy && x.not_run && version < first_with_progress ? errc::late : x.status;
 }
 
-// All fields by name: a new one does not compile before it has been thought of here and in read().
+// Both layouts bind all fields by name, so that a new field does not compile until it has been considered here.
 
-void write(byte_writer& out, const replica_op& x, uint16_t version) {
+/// @returns false if the version has no such kind.
+template <class Io, class Op>
+bool op_layout(Io& io, Op& x) {
   using kind = replica_op::kind;
-  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order,
-               may_be_held, bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at,
-               past, from, link, after, settled_below, sole_source] = x;
-  const auto with_context = has_context && !planted(bug::context_not_sent);
-  const auto with_clock = by_clock && version >= first_with_witnesses;
-  auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
-               (reads(what) ? (with_clock ? flag_by_clock : 0) : (any_time ? flag_any_time : 0));
-  if (what == kind::run)
-    flags = (flags & flag_fallback) | (takes_pieces && version >= first_with_copy_windows ? flag_pieces : 0);
-  const auto selects = what == kind::get && !data.empty() && version >= first_with_convergent_types;
-  const auto in_order = what == kind::apply && only_in_order && version >= first_with_ordered_fills;
-  const auto holdable = what == kind::apply && may_be_held && version >= first_with_sites;
-  const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
-  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what)) | (selects ? flag_selects : 0) |
-                              (in_order ? flag_in_order : 0) | (holdable ? flag_holdable : 0)));
-  out.varint(request);
-  out.varint(bucket);
-  out.varint(partition);
-  out.bytes(key);
-  if (x.gives()) {
-    out.bytes(data);
-    out.varint(ttl_ms);
-    out.varint(time);
-    if (version >= first_with_expiry)
-      out.varint(expires_at);
-    if (version >= first_with_modes)
-      out.bytes(past);
-    if (with_context && what == kind::put)
-      out.bytes(context);
-    if (version >= first_with_sites)
-      out.varint(sole_source);
-  } else if (what == kind::apply) {
-    out.bytes(data);
-    out.u64(dot_replica);
-    out.varint(dot_counter);
-    out.u64(time);
-  } else if (what == kind::run) {
-    out.bytes(data);
-    out.u64(dot_replica);
-    out.varint(dot_counter);
-    if (version >= first_with_copy_numbers)
-      out.varint(time);
-    if (version >= first_with_awaited_replies)
-      out.varint(settled_below);
-  } else if (what == kind::follower_read) {
-    out.bytes(data);
-    out.varint(dot_replica);
-    out.varint(dot_counter);
-  } else if (what == kind::probe) {
-    out.u64(dot_replica);
-    out.varint(dot_counter);
-    out.varint(time);
-  } else if (what == kind::pause) {
-    out.varint(ttl_ms);
-  } else if (what == kind::everywhere || what == kind::piece || what == kind::round_read) {
-    out.bytes(data);
-    if (with_context && what == kind::everywhere) {
-      out.bytes(context);
-      out.u64(time);
+  auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order, may_be_held,
+         bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link,
+         after, settled_below, sole_source] = x;
+  const auto sends_contexts = !protocol::planted(protocol::bug::context_not_sent);
+  io.kind(what, what == kind::outline && !io.since(first_with_outline) ? kind::get : what);
+  io.flag(0x80, fallback);
+  io(request, bucket, partition, key);
+  switch (what) {
+  case kind::put:
+  case kind::amend:
+    io.flag(0x40, any_time);
+    io(data, ttl_ms, time);
+    if (io.since(first_with_expiry))
+      io(expires_at);
+    if (io.since(first_with_modes))
+      io(past);
+    if (what == kind::put)
+      io.flag(0x10, remove);
+    if (what == kind::put && sends_contexts && io.flag(0x20, has_context))
+      io(context);
+    if (io.since(first_with_sites))
+      io(sole_source);
+    return what == kind::put || io.since(first_with_amendments);
+  case kind::apply:
+    io.flag(0x40, any_time);
+    if (io.since(first_with_ordered_fills))
+      io.flag(0x10, only_in_order);
+    if (io.since(first_with_sites))
+      io.flag(0x20, may_be_held);
+    io(data, u64{dot_replica}, dot_counter, u64{time});
+    return true;
+  case kind::get:
+  case kind::digest:
+  case kind::outline:
+    if (io.since(first_with_witnesses))
+      io.flag(0x40, by_clock);
+    if (sends_contexts && io.flag(0x20, has_context)) {
+      io(context);
+      if (io.since(first_with_excerpts))
+        io(past);
+      if (io.since(first_with_sites))
+        io(sole_source, time);
     }
-  } else if (with_context) {
-    out.bytes(context);
-    if (version >= first_with_excerpts)
-      out.bytes(past);
-    if (version >= first_with_sites) {
-      out.varint(sole_source);
-      out.varint(time);
-    }
+    if (what == kind::get && io.since(first_with_convergent_types))
+      io.unless_default(0x10, data);
+    return what != kind::outline || io.since(first_with_outline);
+  case kind::run:
+    if (io.since(first_with_copy_windows))
+      io.flag(0x40, takes_pieces);
+    io(data, u64{dot_replica}, dot_counter);
+    if (io.since(first_with_copy_numbers))
+      io(time);
+    if (io.since(first_with_awaited_replies))
+      io(settled_below);
+    return io.since(first_with_modes);
+  case kind::everywhere:
+    io(data);
+    if (sends_contexts && io.flag(0x20, has_context))
+      io(context, u64{time});
+    return io.since(first_with_modes);
+  case kind::follower_read:
+    io(data, dot_replica, dot_counter);
+    return io.since(first_with_modes);
+  case kind::pause:
+    io(ttl_ms);
+    return io.since(first_with_pauses);
+  case kind::probe:
+    io(u64{dot_replica}, dot_counter, time);
+    return io.since(first_with_progress);
+  case kind::piece:
+    io(data);
+    return io.since(first_with_copy_windows);
+  case kind::round_read:
+    io(data);
+    return io.since(first_with_read_rounds);
   }
-  if (selects)
-    out.bytes(data);
+  return false;
 }
 
-void write(byte_writer& out, const replica_answer& x, uint16_t version) {
+/// @returns false if the version has no such kind.
+template <class Io, class Answer>
+bool answer_layout(Io& io, Answer& x) {
   using kind = replica_answer::kind;
-  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
-               has_crossed, data, clock_lead, sole_source, hot_key, has_cut_off_mark] = x;
-  auto of_session =
-      ((sole_source ? flag_source : 0) | (clock_lead != 0 ? flag_lead : 0)) & session_flags_of(what, version);
-  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) |
-               (clock != 0 && what != kind::ran ? flag_clock : 0) | (hot_key != 0 ? flag_hot_key : 0) |
-               (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
-  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version)) | of_session |
-                              (has_cut_off_mark ? cut_off_flag_of(what, version) : 0)));
-  out.varint(request);
-  if (of_session == flag_source)
-    out.u64(sole_source.value_or(0));
+  auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
+         has_crossed, data, clock_lead, sole_source, hot_key, has_cut_off_mark] = x;
+  io.kind(what, what);
+  io(request);
   switch (what) {
   case kind::given:
-    out.u64(dot_replica);
-    out.varint(dot_counter);
-    out.u64(time);
-    out.bytes(data);
-    break;
+    io.flag(0x80, durable);
+    if (io.since(first_with_fresh_writes))
+      io.flag(0x40, fresh);
+    if (io.since(first_with_sites)) {
+      io.flag(0x20, has_cut_off_mark);
+      io.unless_default(0x10, u64{sole_source});
+    }
+    io(u64{dot_replica}, dot_counter, u64{time}, data);
+    return true;
   case kind::written:
-  case kind::progress:
-    out.varint(time);
-    if (of_session == flag_lead)
-      out.varint(clock_lead);
-    break;
+    if (io.since(first_with_fresh_writes))
+      io.flag(0x40, fresh);
+    io(time);
+    if (io.since(first_with_sites)) {
+      io.flag(0x10, has_cut_off_mark);
+      io.unless_default(0x20, clock_lead);
+    }
+    return true;
   case kind::object:
   case kind::outline:
   case kind::digest:
-    out.u64(digest);
-    if (clock != 0)
-      out.u64(clock);
-    if (what != kind::digest)
-      out.bytes(data);
-    break;
+    if (io.since(first_with_sites))
+      io.unless_default(0x10, u64{sole_source});
+    io(u64{digest});
+    io.unless_default(0x20, u64{clock});
+    if (what != kind::digest) {
+      io.flag(0x40, fresh);
+      io(data);
+    }
+    return what != kind::outline || io.since(first_with_outline);
   case kind::refused:
-    out.u8(static_cast<uint8_t>(status_for(version, x)));
-    out.u64(time);
-    out.bytes(data);
-    break;
-  case kind::piece:
-    out.bytes(data);
-    break;
+    if (io.since(first_with_awaited_replies))
+      io.flag(0x10, not_run);
+    io.status(x);
+    io(u64{time}, data);
+    return true;
   case kind::ran:
-    out.varint(time);
-    if (time != 0) {
-      out.varint(dot_replica);
-      out.varint(dot_counter);
-    }
-    out.bytes(data);
-    if ((flags & flags_of(what, version) & flag_hot_key) != 0)
-      out.u64(hot_key);
-    break;
-  }
-}
-
-/// The newest kind of operations, or of answers, that a version has.
-template <class Kind>
-int newest_of(uint16_t version, Kind before_outline, Kind strong, Kind newest) {
-  return static_cast<int>(version < first_with_outline      ? before_outline
-                          : version < first_with_modes      ? Kind::outline
-                          : version < first_with_amendments ? strong
-                                                            : newest);
-}
-
-uint16_t small_number(byte_reader& in) {
-  auto x = in.varint();
-  if (x > std::numeric_limits<uint16_t>::max())
-    in.fail();
-  return static_cast<uint16_t>(x);
-}
-
-/// @returns false if there is no such kind, or not with these flags.
-bool read(byte_reader& in, replica_op& x, uint16_t version) {
-  using kind = replica_op::kind;
-  auto head = in.u8();
-  auto what = head & kind_mask;
-  if (what > newest_of(version, kind::digest, kind::follower_read,
-                       version < first_with_pauses         ? kind::amend
-                       : version < first_with_progress     ? kind::pause
-                       : version < first_with_copy_windows ? kind::probe
-                       : version < first_with_read_rounds  ? kind::piece
-                                                           : kind::round_read))
-    return false;
-  x.what = static_cast<kind>(what);
-  auto selects = x.what == kind::get && version >= first_with_convergent_types && (head & flag_selects) != 0;
-  if (selects)
-    head ^= flag_selects;
-  x.only_in_order = x.what == kind::apply && version >= first_with_ordered_fills && (head & flag_in_order) != 0;
-  if (x.only_in_order)
-    head ^= flag_in_order;
-  x.may_be_held = x.what == kind::apply && version >= first_with_sites && (head & flag_holdable) != 0;
-  if (x.may_be_held)
-    head ^= flag_holdable;
-  if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
-    return false;
-  x.takes_pieces = x.what == kind::run && (head & flag_pieces) != 0;
-  x.any_time = !reads(x.what) && x.what != kind::run && (head & flag_any_time) != 0;
-  x.remove = (head & flag_remove) != 0;
-  x.by_clock = reads(x.what) && (head & flag_by_clock) != 0;
-  x.has_context = (head & flag_context) != 0;
-  x.fallback = (head & flag_fallback) != 0;
-  x.request = in.varint();
-  x.bucket = small_number(in);
-  x.partition = small_number(in);
-  x.key = in.bytes();
-  if (x.gives()) {
-    x.data = in.bytes();
-    x.ttl_ms = in.varint();
-    x.time = in.varint();
-    if (version >= first_with_expiry)
-      x.expires_at = in.varint();
-    if (version >= first_with_modes)
-      x.past = in.bytes();
-    if (x.has_context)
-      x.context = in.bytes();
-    x.sole_source = version >= first_with_sites ? in.varint() : 0;
-  } else if (x.what == kind::apply) {
-    x.data = in.bytes();
-    x.dot_replica = in.u64();
-    x.dot_counter = in.varint();
-    x.time = in.u64();
-  } else if (x.what == kind::run) {
-    x.data = in.bytes();
-    x.dot_replica = in.u64();
-    x.dot_counter = in.varint();
-    x.time = version >= first_with_copy_numbers ? in.varint() : 0;
-    x.settled_below = version >= first_with_awaited_replies ? in.varint() : 0;
-  } else if (x.what == kind::follower_read) {
-    x.data = in.bytes();
-    x.dot_replica = in.varint();
-    x.dot_counter = in.varint();
-  } else if (x.what == kind::probe) {
-    x.dot_replica = in.u64();
-    x.dot_counter = in.varint();
-    x.time = in.varint();
-  } else if (x.what == kind::pause) {
-    x.ttl_ms = in.varint();
-  } else if (x.what == kind::everywhere || x.what == kind::piece || x.what == kind::round_read) {
-    x.data = in.bytes();
-    if (x.has_context) {
-      x.context = in.bytes();
-      x.time = in.u64();
-    }
-  } else if (x.has_context) {
-    x.context = in.bytes();
-    if (version >= first_with_excerpts)
-      x.past = in.bytes();
-    if (version >= first_with_sites) {
-      x.sole_source = in.varint();
-      x.time = in.varint();
-    }
-  }
-  if (selects)
-    x.data = in.bytes();
-  return in.ok() && !(selects && x.data.empty());
-}
-
-bool read(byte_reader& in, replica_answer& x, uint16_t version) {
-  using kind = replica_answer::kind;
-  auto head = in.u8();
-  auto what = head & kind_mask;
-  if (what > newest_of(version, kind::refused, kind::ran,
-                       version < first_with_progress       ? kind::ran
-                       : version < first_with_copy_windows ? kind::progress
-                                                           : kind::piece))
-    return false;
-  x.what = static_cast<kind>(what);
-  auto of_session = head & session_flags_of(x.what, version);
-  if ((head & ~kind_mask & ~flags_of(x.what, version) & ~cut_off_flag_of(x.what, version)) != of_session)
-    return false;
-  x.has_cut_off_mark = (head & cut_off_flag_of(x.what, version)) != 0;
-  x.durable = (head & flag_durable) != 0;
-  x.fresh = (head & flag_fresh) != 0;
-  x.not_run = x.what == kind::refused && (head & flag_not_run) != 0;
-  x.is_long = x.what == kind::progress && (head & flag_long) != 0;
-  x.has_crossed = x.what == kind::ran && (head & flag_crossed) != 0;
-  x.request = in.varint();
-  if (of_session == flag_source)
-    x.sole_source = in.u64();
-  switch (x.what) {
-  case kind::given:
-    x.dot_replica = in.u64();
-    x.dot_counter = in.varint();
-    x.time = in.u64();
-    x.data = in.bytes();
-    break;
-  case kind::written:
+    if (io.since(first_with_transactions))
+      io.flag(0x10, has_crossed);
+    io(time);
+    if (time != 0)
+      io(dot_replica, dot_counter);
+    io(data);
+    if (io.since(first_with_lock_modes))
+      io.unless_default(0x20, u64{hot_key});
+    return io.since(first_with_modes);
   case kind::progress:
-    x.time = in.varint();
-    if (of_session == flag_lead && (x.clock_lead = in.varint()) == 0)
-      in.fail();
-    break;
-  case kind::object:
-  case kind::outline:
-  case kind::digest:
-    x.digest = in.u64();
-    if ((head & flag_clock) != 0 && (x.clock = in.u64()) == 0)
-      in.fail();
-    if (x.what != kind::digest)
-      x.data = in.bytes();
-    break;
-  case kind::refused:
-    x.status = static_cast<errc>(in.u8());
-    x.time = in.u64();
-    x.data = in.bytes();
-    break;
+    io.flag(0x80, durable);
+    io.flag(0x10, is_long);
+    io(time);
+    return io.since(first_with_progress);
   case kind::piece:
-    x.data = in.bytes();
-    break;
-  case kind::ran:
-    x.time = in.varint();
-    if (x.time != 0) {
-      x.dot_replica = in.varint();
-      x.dot_counter = in.varint();
-    }
-    x.data = in.bytes();
-    if ((head & flag_hot_key) != 0 && (x.hot_key = in.u64()) == 0)
-      in.fail();
-    break;
+    io(data);
+    return io.since(first_with_copy_windows);
   }
-  return in.ok();
+  return false;
 }
+
+/// Appends one item to a batch.
+class item_writer {
+public:
+  item_writer(std::string& bytes, uint16_t version) : out_(bytes), head_at_(bytes.size()), version_(version) {}
+
+  void write(const replica_op& x) { op_layout(*this, x); }
+  void write(const replica_answer& x) { answer_layout(*this, x); }
+
+  bool since(uint16_t first_version) const { return version_ >= first_version; }
+  template <class Kind>
+  void kind(Kind /*own*/, Kind sent) {
+    out_.u8(static_cast<uint8_t>(sent));
+  }
+  /// @returns the flag's value.
+  bool flag(uint8_t bit, bool is_set) {
+    if (is_set)
+      out_.buffer()[head_at_] = static_cast<char>(out_.buffer()[head_at_] | bit);
+    return is_set;
+  }
+  /// A field with its default value is left out. The flag says that it is there.
+  template <class Field>
+  void unless_default(uint8_t bit, const Field& x) {
+    if (flag(bit, !is_default(x)))
+      field(x);
+  }
+  void status(const replica_answer& x) { out_.u8(static_cast<uint8_t>(status_for(version_, x))); }
+  template <class... Fields>
+  void operator()(const Fields&... all) {
+    (field(all), ...);
+  }
+
+private:
+  void field(uint64_t x) { out_.varint(x); }
+  void field(const std::string& x) { out_.bytes(x); }
+  void field(u64<const uint64_t> x) { out_.u64(x.value); }
+  void field(u64<const std::optional<uint64_t>> x) { out_.u64(x.value.value_or(0)); }
+
+  byte_writer out_;
+  size_t head_at_;
+  uint16_t version_;
+};
+
+/// Reads one item, with the members of item_writer. Fails the input at a kind or flag that the version lacks.
+class item_reader {
+public:
+  item_reader(byte_reader& in, uint16_t version) : in_(in), head_(in.u8()), version_(version) {}
+
+  void read(replica_op& x) { require(op_layout(*this, x) && head_ <= kind_mask); }
+  void read(replica_answer& x) { require(answer_layout(*this, x) && head_ <= kind_mask); }
+
+  bool since(uint16_t first_version) const { return version_ >= first_version; }
+  template <class Kind>
+  void kind(Kind& x, Kind /*sent*/) {
+    x = static_cast<Kind>(head_ & kind_mask);
+  }
+  bool flag(uint8_t bit, bool& is_set) {
+    is_set = (head_ & bit) != 0;
+    head_ &= ~bit;
+    return is_set;
+  }
+  template <class Field>
+  void unless_default(uint8_t bit, Field&& x) {
+    if (auto is_there = false; flag(bit, is_there)) {
+      field(x);
+      require(!is_default(x));
+    }
+  }
+  void status(replica_answer& x) { x.status = static_cast<errc>(in_.u8()); }
+  template <class... Fields>
+  void operator()(Fields&&... all) {
+    (field(all), ...);
+  }
+
+private:
+  void require(bool is_valid) {
+    if (!is_valid)
+      in_.fail();
+  }
+  void field(uint64_t& x) { x = in_.varint(); }
+  void field(uint16_t& x) {
+    auto wide = in_.varint();
+    require(wide <= std::numeric_limits<uint16_t>::max());
+    x = static_cast<uint16_t>(wide);
+  }
+  void field(std::string& x) { x = in_.bytes(); }
+  template <class T>
+  void field(u64<T> x) {
+    x.value = in_.u64();
+  }
+
+  byte_reader& in_;
+  uint8_t head_; // The kind, and the flags that the layout has not yet named.
+  uint16_t version_;
+};
 
 size_t size_of(const replica_op& x) {
   return fixed_bytes + x.key.size() + x.data.size() + x.context.size() + x.past.size();
@@ -438,10 +312,9 @@ std::string encode_all(const std::vector<Item>& items, uint16_t version) {
   for (const auto& x : items)
     size += size_of(x);
   bytes.reserve(size);
-  byte_writer out{bytes};
-  out.varint(items.size());
+  byte_writer{bytes}.varint(items.size());
   for (const auto& x : items)
-    write(out, x, version);
+    item_writer{bytes, version}.write(x);
   return bytes;
 }
 
@@ -453,11 +326,8 @@ bool decode_all(std::string_view bytes, std::vector<Item>& items, size_t bytes_m
   if (!in.ok() || count > in.left() / bytes_min)
     return false;
   items.reserve(count);
-  for (uint64_t i = 0; i < count; ++i) {
-    items.emplace_back();
-    if (!read(in, items.back(), version))
-      return false;
-  }
+  for (uint64_t i = 0; i < count && in.ok(); ++i)
+    item_reader{in, version}.read(items.emplace_back());
   return in.finished();
 }
 
