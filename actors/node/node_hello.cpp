@@ -1,5 +1,6 @@
 #include "actors/link/handshake.hpp"
 #include "actors/node/node_state.hpp"
+#include "protocol/ring/ring_features.hpp"
 #include "protocol/topology/topology_progress.hpp"
 
 #include <algorithm>
@@ -71,15 +72,8 @@ caf::result<welcome> on_hello(node_self self, const hello& x) {
       why += ", which too few members are known to know: it must not be switched off yet";
     no_member = !was_here || code == errc::removed;
   }
-  const auto& buckets = st.ring->buckets;
-  auto newer = std::find_if(buckets.begin(), buckets.end(), [](const auto& b) { return !protocol::is_oldest(b.mode); });
-  if (why.empty() && newer != buckets.end() && x.version < first_with_modes)
-    why =
-        fmt::format("{} speaks messages of version {}, and the {} buckets of this cluster need version {}: upgrade it",
-                    x.node, x.version, protocol::word_of(newer->mode), first_with_modes);
-  if (why.empty() && !st.ring->is_readable_by(x.version))
-    why = fmt::format(
-        "{} runs an older release, which cannot read the collections or settings of this cluster: upgrade it", x.node);
+  if (why.empty())
+    why = protocol::objection_to_release(*st.ring, x.node, x.version);
   if (why.empty() && member != members.end()) {
     why = twin_refusal(st, *member, x);
     if (why.empty()) {

@@ -4,6 +4,7 @@
 #include "actors/ring_manager/ring_manager_state.hpp"
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/health/self_repair.hpp"
+#include "protocol/ring/ring_features.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
 #include <fmt/format.h>
@@ -59,12 +60,8 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
   if (!st.env->speaks.include(x.version))
     return refuse(errc::unknown_version, fmt::format("it speaks messages of version {}, {} those of {}", x.version,
                                                      st.env->name, to_words(st.env->speaks)));
-  if (!ring.is_readable_by(x.version))
-    return refuse(
-        errc::unknown_version,
-        fmt::format(
-            "{} runs an older release, which cannot read the collections or settings of this cluster: upgrade it",
-            x.node));
+  if (auto why = protocol::objection_to_release(ring, x.node, x.version); !why.empty())
+    return refuse(errc::unknown_version, why);
   if (x.cluster != st.env->config.cluster)
     return refuse(errc::not_owner, fmt::format("{} is to join cluster \"{}\", {} belongs to cluster \"{}\"", x.node,
                                                x.cluster, st.env->name, st.env->config.cluster));

@@ -4,6 +4,7 @@
 #include "base/error_words.hpp"
 #include "config/json_text.hpp"
 #include "protocol/ring/cluster_clients.hpp"
+#include "protocol/ring/ring_features.hpp"
 #include "protocol/topology/change_wait.hpp"
 #include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/split_guards.hpp"
@@ -98,50 +99,19 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
 } // namespace
 
 std::string too_old_for(const ring_manager_state& st, const protocol::ring& after) {
-  if (!st.ring().uses_eviction() && after.uses_eviction())
-    if (auto why = too_old_for_settings(st, first_with_eviction, "eviction needs"); !why.empty())
-      return why;
-  if (!st.ring().orders_pipelines() && after.orders_pipelines())
-    if (auto why = too_old_for_settings(st, first_with_transactions, "ordered_pipelines needs"); !why.empty())
-      return why;
-  if (!st.ring().uses_sites() && after.uses_sites())
-    if (auto why = too_old_for_settings(st, first_with_sites, "settings for zones need"); !why.empty())
-      return why;
-  if (!st.ring().uses_sharding_jobs() && after.uses_sharding_jobs())
-    if (auto why = too_old_for_settings(st, first_with_sharding_jobs, "sharding needs"); !why.empty())
-      return why;
-  if (st.ring().settings.empty() && !after.settings.empty())
-    if (auto why = too_old_for_settings(st, first_with_collections, "functions and keyspace notifications need");
-        !why.empty())
-      return why;
-  auto is_new_crdt = [&st](const auto& b) { return b.is_convergent() && st.ring().find_bucket(b.id) == nullptr; };
-  if (std::any_of(after.buckets.begin(), after.buckets.end(), is_new_crdt))
-    if (auto why = too_old_for_settings(st, first_with_convergent_types, "crdt buckets need"); !why.empty())
-      return why;
-  std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
-  for (const auto& format : protocol::stored_formats)
-    if (after.stores(format))
-      features.emplace_back(format.first_version, format.words);
-  if (!after.users.empty())
-    features.emplace_back(first_with_modes, "users");
-  for (const auto& b : after.buckets) {
-    if (!protocol::is_oldest(b.mode))
-      features.emplace_back(first_with_modes, fmt::format("{} buckets", protocol::word_of(b.mode)));
-    if (b.is_convergent())
-      features.emplace_back(first_with_convergent_types, "crdt buckets");
-    if (b.min_in_sync != 0)
-      features.emplace_back(first_with_min_in_sync, "min_in_sync");
-    if (b.n == protocol::whole_group || b.beside().n == protocol::whole_group)
-      features.emplace_back(first_with_whole_groups, "n = group");
-  }
-  for (const auto& [version, feature] : features) {
+  const auto features = protocol::features_of(after);
+  for (const auto& x : features)
+    if (x.needed_by != nullptr && (x.is_added != nullptr ? x.is_added(st.ring(), after) : !x.is_used(st.ring())))
+      if (auto why = too_old_for_settings(st, x.first_version, x.needed_by); !why.empty())
+        return why;
+  for (const auto& x : features) {
     std::string names;
     for (const auto& [node, peer] : st.peers)
-      if (peer.version < version)
+      if (x.words != nullptr && peer.version < x.first_version)
         names += (names.empty() ? "" : ", ") + st.env->name_of(node);
     if (!names.empty())
       return fmt::format("{} runs an older program, which does not know {} (allowed: after it has been upgraded)",
-                         names, feature);
+                         names, x.words);
   }
   return "";
 }

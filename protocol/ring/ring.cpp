@@ -1,6 +1,6 @@
 #include "protocol/ring/ring.hpp"
 
-#include "protocol/message_version.hpp"
+#include "protocol/ring/ring_features.hpp"
 
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
 #include <xxhash.h>
@@ -219,15 +219,8 @@ bool ring::uses_sharding_jobs() const {
 }
 
 bool ring::is_readable_by(uint16_t version) const {
-  auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
-  return (settings.empty() || version >= first_with_collections) && (!uses_sites() || version >= first_with_sites) &&
-         (!uses_sharding_jobs() || version >= first_with_sharding_jobs) &&
-         (!uses_partial_vacating() || version >= first_with_partial_vacating) &&
-         (!orders_pipelines() || version >= first_with_transactions) &&
-         (!uses_eviction() || version >= first_with_eviction) &&
-         (version >= first_with_convergent_types ||
-          std::none_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.is_convergent(); })) &&
-         std::none_of(stored_formats.begin(), stored_formats.end(), is_too_new);
+  auto used = features_of(*this);
+  return std::all_of(used.begin(), used.end(), [version](const auto& x) { return x.first_version <= version; });
 }
 
 } // namespace crema::protocol

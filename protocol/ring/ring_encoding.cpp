@@ -1,6 +1,7 @@
 #include "protocol/ring/ring_encoding.hpp"
 
 #include "base/bytes.hpp"
+#include "protocol/ring/ring_features.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
@@ -9,38 +10,12 @@ namespace crema::protocol {
 
 namespace {
 
-constexpr uint8_t format_first = 1;       // Members without addresses, one table.
-constexpr uint8_t format = 3;             // 2, without buckets, was never released.
-constexpr uint8_t format_roles = 4;       // With strong buckets. Message version 15.
-constexpr uint8_t format_users = 5;       // With users, and all that 4 has.
-constexpr uint8_t format_min_in_sync = 6; // With that setting of buckets, and all that 5 has. Message version 21.
-constexpr uint8_t format_settings = 7;    // With settings, and all that 6 has. Message version 23.
-constexpr uint8_t format_budgets = 8;     // With the budgets of buckets, and all that 7 has. Message version 29.
-constexpr uint8_t format_pipelines = 9;   // With ordered_pipelines, and all that 8 has. Message version 30.
-constexpr uint8_t format_sites = 10;      // With zone settings and vacating, and all that 9 has. Message version 31.
-constexpr uint8_t format_sharding = 11;   // With sharding jobs, and all that 10 has. Message version 31.
-constexpr uint8_t format_kept = 12; // With kept rows and returned members, and all that 11 has. Message version 32.
-
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
-  auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
-  if (x.uses_partial_vacating())
-    return format_kept;
-  if (x.uses_sharding_jobs())
-    return format_sharding;
-  if (x.uses_sites())
-    return format_sites;
-  if (x.orders_pipelines())
-    return format_pipelines;
-  if (any_bucket([](const bucket& b) { return b.has_eviction_settings(); }))
-    return format_budgets;
-  if (!x.settings.empty())
-    return format_settings;
-  if (any_bucket([](const bucket& b) { return b.min_in_sync != 0; }))
-    return format_min_in_sync;
-  if (!x.users.empty())
-    return format_users;
-  return !x.roles.empty() || any_bucket([](const bucket& b) { return !is_oldest(b.mode); }) ? format_roles : format;
+  auto oldest = ring_format::plain;
+  for (const auto& feature : features_of(x))
+    oldest = std::max(oldest, feature.format);
+  return oldest;
 }
 
 void write_table(byte_writer& out, const ring_table& table) {
@@ -76,7 +51,7 @@ void write_members(byte_writer& out, const std::vector<member>& members, uint8_t
     out.u64(m.directory);
     out.u8(static_cast<uint8_t>(m.state));
     out.varint(m.named);
-    if (its_format >= format_sites)
+    if (its_format >= ring_format::sites)
       out.varint(m.fenced);
   }
 }
@@ -95,7 +70,7 @@ void write_quorums(byte_writer& out, const quorums& x, uint8_t its_format) {
   out.varint(x.n);
   out.varint(x.r);
   out.varint(x.w);
-  if (its_format >= format_sites) {
+  if (its_format >= ring_format::sites) {
     out.u8(static_cast<uint8_t>(x.zones.n_per_zone));
     out.u8(x.zones.local_r ? 1 : 0);
     out.u8(x.zones.local_w ? 1 : 0);
@@ -118,19 +93,19 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t
     if (b.other)
       write_quorums(out, *b.other, its_format);
     out.varint(b.created);
-    if (its_format >= format_roles)
+    if (its_format >= ring_format::roles)
       out.u8(b.in_one_partition ? 1 : 0);
-    if (its_format >= format_min_in_sync)
+    if (its_format >= ring_format::min_in_sync)
       out.u8(static_cast<uint8_t>(b.min_in_sync));
-    if (its_format >= format_budgets) {
+    if (its_format >= ring_format::budgets) {
       out.varint(b.maxmemory);
       out.u8(static_cast<uint8_t>(b.maxmemory_policy));
     }
-    if (its_format >= format_pipelines)
+    if (its_format >= ring_format::pipelines)
       out.u8(b.ordered_pipelines ? 1 : 0);
-    if (its_format >= format_sites)
+    if (its_format >= ring_format::sites)
       out.bytes(b.primary_zone);
-    if (its_format >= format_sharding) {
+    if (its_format >= ring_format::sharding) {
       out.u8(static_cast<uint8_t>(b.stage));
       out.varint(b.predecessor ? *b.predecessor + 1U : 0);
       out.varint(b.shards);
@@ -246,9 +221,9 @@ bool read_kept(byte_reader& in, const ring& x, kept_rows& rows) {
 }
 
 member_state last_state_of(uint8_t its_format) {
-  if (its_format >= format_kept)
+  if (its_format >= ring_format::kept)
     return member_state::returned;
-  return its_format >= format_sites ? member_state::vacated : member_state::gone;
+  return its_format >= ring_format::sites ? member_state::vacated : member_state::gone;
 }
 
 bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& members) {
@@ -260,7 +235,7 @@ bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& memb
     m.host = in.bytes();
     m.zone = in.bytes();
     m.weight = static_cast<uint32_t>(in.varint());
-    if (its_format != format_first) {
+    if (its_format != ring_format::first) {
       m.peer_port = in.be16();
       m.resp_port = in.be16();
       m.directory = in.u64();
@@ -269,7 +244,7 @@ bool read_members(byte_reader& in, uint8_t its_format, std::vector<member>& memb
         return false;
       m.state = static_cast<member_state>(state);
       m.named = in.varint();
-      m.fenced = its_format >= format_sites ? in.varint() : 0;
+      m.fenced = its_format >= ring_format::sites ? in.varint() : 0;
       if (m.fenced != 0 && m.state != member_state::gone)
         return false;
     }
@@ -301,7 +276,7 @@ std::optional<quorums> read_quorums(byte_reader& in, uint8_t its_format) {
       return std::nullopt;
     *number = static_cast<uint32_t>(read);
   }
-  if (its_format >= format_sites)
+  if (its_format >= ring_format::sites)
     x.zones = {in.u8(), in.u8() != 0, in.u8() != 0};
   if (x.zones.n_per_zone > copies_max || (x.zones.n_per_zone == 0 && (x.zones.local_r || x.zones.local_w)))
     return std::nullopt;
@@ -343,15 +318,15 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     if (in.u8() != 0 && !(b.other = read_quorums(in, its_format)))
       return false;
     b.created = in.varint();
-    b.in_one_partition = its_format >= format_roles && in.u8() != 0;
-    b.min_in_sync = its_format >= format_min_in_sync ? in.u8() : 0;
-    b.maxmemory = its_format >= format_budgets ? in.varint() : 0;
-    if (its_format >= format_budgets && !read_enum(in, eviction_policy::volatile_ttl, b.maxmemory_policy))
+    b.in_one_partition = its_format >= ring_format::roles && in.u8() != 0;
+    b.min_in_sync = its_format >= ring_format::min_in_sync ? in.u8() : 0;
+    b.maxmemory = its_format >= ring_format::budgets ? in.varint() : 0;
+    if (its_format >= ring_format::budgets && !read_enum(in, eviction_policy::volatile_ttl, b.maxmemory_policy))
       return false;
-    b.ordered_pipelines = its_format >= format_pipelines && in.u8() != 0;
-    if (its_format >= format_sites)
+    b.ordered_pipelines = its_format >= ring_format::pipelines && in.u8() != 0;
+    if (its_format >= ring_format::sites)
       b.primary_zone = in.bytes();
-    if (its_format >= format_sharding && !read_shards(in, b))
+    if (its_format >= ring_format::sharding && !read_shards(in, b))
       return false;
     if (!buckets.empty() && buckets.back().id >= b.id)
       return false;
@@ -362,7 +337,7 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
 
 /// Reads the hidden buckets and the job. @returns false if they do not fit the ring's other buckets.
 bool read_sharding(byte_reader& in, ring& x) {
-  if (!read_buckets(in, format_sharding, x.hidden))
+  if (!read_buckets(in, ring_format::sharding, x.hidden))
     return false;
   if (in.u8() != 0)
     x.sharding = {in.varint(), in.be16(), in.be16(), in.varint(), in.u8() != 0, in.u8() != 0, std::string{in.bytes()}};
@@ -392,18 +367,18 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
     x.removed.push_back(std::move(m));
   }
   read_groups(in, x.groups);
-  if (!read_buckets(in, its_format, x.buckets) || (its_format >= format_sharding && !read_sharding(in, x)))
+  if (!read_buckets(in, its_format, x.buckets) || (its_format >= ring_format::sharding && !read_sharding(in, x)))
     return false;
   x.next_bucket = in.be16();
-  if (its_format >= format_roles)
+  if (its_format >= ring_format::roles)
     read_roles(in, x, x.roles);
-  if (its_format >= format_users)
+  if (its_format >= ring_format::users)
     read_texts(in, x.users);
-  if (its_format >= format_settings)
+  if (its_format >= ring_format::settings)
     x.settings = ring_settings::read(in);
-  if (its_format >= format_sites)
+  if (its_format >= ring_format::sites)
     x.last_vacating = in.varint();
-  if (its_format >= format_kept &&
+  if (its_format >= ring_format::kept &&
       !(read_kept(in, x, x.kept) && read_kept(in, x, x.kept_beside) && read_kept(in, x, x.unsettled)))
     return false;
   if (in.u8() == 0)
@@ -444,20 +419,20 @@ std::string encode_ring(const ring& x) {
   }
   write_groups(out, x.groups);
   write_buckets(out, x.buckets, its_format);
-  if (its_format >= format_sharding) {
+  if (its_format >= ring_format::sharding) {
     write_buckets(out, x.hidden, its_format);
     write_sharding(out, x.sharding);
   }
   out.be16(x.next_bucket);
-  if (its_format >= format_roles)
+  if (its_format >= ring_format::roles)
     write_roles(out, x.roles);
-  if (its_format >= format_users)
+  if (its_format >= ring_format::users)
     write_texts(out, x.users);
-  if (its_format >= format_settings)
+  if (its_format >= ring_format::settings)
     x.settings.write(out);
-  if (its_format >= format_sites)
+  if (its_format >= ring_format::sites)
     out.varint(x.last_vacating);
-  if (its_format >= format_kept) {
+  if (its_format >= ring_format::kept) {
     write_kept(out, x.kept);
     write_kept(out, x.kept_beside);
     write_kept(out, x.unsettled);
@@ -479,7 +454,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_kept))
+  if (its_format != ring_format::first && (its_format < ring_format::plain || its_format > ring_format::newest))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())
@@ -487,7 +462,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   auto partitions = in.varint();
   if (!in.ok() || !valid_partition_count(partitions) || !read_table(in, x, partitions, x.owners))
     return {};
-  if (its_format == format_first) {
+  if (its_format == ring_format::first) {
     x.since.assign(x.owners.size(), x.epoch);
     x.next_id = to_index(x.members.back().id) + 1;
   } else if (!read_rest(in, its_format, x)) {
