@@ -13,7 +13,7 @@ namespace crema::config {
 std::string check_bucket_name(const std::string& name);
 inline const char* const bucket_name_allowed = "1 to 64 letters, digits, '.', '_' or '-', not only digits";
 
-/// The fields that can be changed later, as far as they are there. A value that is wrong is 0 or absent.
+/// The fields that can be changed later, as far as they are there. A value that is wrong is 0.
 protocol::bucket_settings read_bucket_settings(object_reader& reader);
 /// A bucket's `n` as JSON: a number, or "group".
 nlohmann::json copies_json(uint32_t n);
@@ -25,8 +25,15 @@ nlohmann::json quorums_json(const protocol::quorums& x);
 const nlohmann::json& quorums_to_be(const nlohmann::json& bucket);
 /// The fields maxmemory and maxmemory_policy.
 nlohmann::json budget_json(uint64_t bytes, protocol::eviction_policy policy);
-/// The reverse of read_bucket_settings().
-nlohmann::json settings_of(const protocol::bucket& bucket);
+/// The reverse of read_bucket_settings(). An optional setting at its default is left out, unless `also` has its name.
+nlohmann::json settings_of(const protocol::bucket& bucket, const nlohmann::json& also = {});
+/// The rows of protocol/topology/setting_table.hpp, as KV.TOPOLOGY SHOW gives them.
+nlohmann::json shown_settings(const protocol::bucket& bucket);
+/// The reverse, for JSON of unchecked origin: the rows of these scopes, as a file has them. An absent one is empty or
+/// 0.
+nlohmann::ordered_json settings_in_shown(const nlohmann::json& bucket, unsigned scopes);
+/// "primary_zone, ... and maxmemory_policy"
+std::string optional_settings_in_words();
 /// The settings, and the fields that are fixed when the bucket is created.
 nlohmann::json definition_of(const protocol::bucket& bucket);
 /// The fields that set-bucket cannot change: mode, conflict, and whether the bucket is in one partition.

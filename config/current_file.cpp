@@ -4,6 +4,7 @@
 #include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
+#include "protocol/topology/setting_table.hpp"
 
 #include <algorithm>
 #include <set>
@@ -189,16 +190,11 @@ ordered_json configured_bucket(const json& told) {
     if (auto least = number_in(told, "min_in_sync");
         least != 0 && least != protocol::usual_min_in_sync(copies_of(numbers)))
       bucket["min_in_sync"] = least;
-    for (const auto* field : {"transactions", "durability"})
-      bucket[field] = text_in(told, field);
-    if (told.contains("primary_zone"))
-      bucket["primary_zone"] = text_in(told, "primary_zone");
-    if (told.contains("ordered_pipelines"))
-      bucket["ordered_pipelines"] = true;
-    if (told.contains("maxmemory")) {
-      bucket["maxmemory"] = number_in(told, "maxmemory");
-      bucket["maxmemory_policy"] = text_in(told, "maxmemory_policy");
-    }
+    bucket["transactions"] = text_in(told, "transactions");
+    bucket.update(settings_in_shown(told, protocol::scope::every | protocol::scope::optional));
+    for (const auto& name : protocol::setting_names(protocol::scope::optional))
+      if (!told.contains(name))
+        bucket.erase(name);
     return bucket;
   }
   auto usual =
@@ -209,9 +205,7 @@ ordered_json configured_bucket(const json& told) {
     else if (per_zone == 0 || number_in(numbers, field) != usual) // A quorum that is left out follows the zones.
       bucket[field] = number_in(numbers, field);
   bucket["conflict"] = text_in(told, "conflict");
-  bucket["sloppy"] = text_in(told, "quorum") == "sloppy";
-  for (const auto* field : {"durability", "read_repair"})
-    bucket[field] = text_in(told, field);
+  bucket.update(settings_in_shown(told, protocol::scope::basic));
   return bucket;
 }
 

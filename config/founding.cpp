@@ -2,6 +2,7 @@
 
 #include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
+#include "config/loose_json.hpp"
 
 #include <algorithm>
 #include <set>
@@ -80,15 +81,13 @@ public:
     else if (!known->predecessor) // Files from before and after the sharding are both right.
       created_with("transactions", quoted(transactions_of(bucket)), quoted(transactions_of(*known)));
     created_with("db", std::to_string(bucket.db), std::to_string(known->db));
-    auto here = settings_of(bucket), there = settings_of(*known), unsaid = settings_of(by_default());
-    there.update(budget_json(known->maxmemory, known->maxmemory_policy));
-    there["ordered_pipelines"] = known->ordered_pipelines;
+    auto here = settings_of(bucket), there = settings_of(*known, here), unsaid = settings_of(by_default());
     there["min_in_sync"] = known->min_in_sync_of(known->n);
     for (const auto& [field, value] : here.items())
       if (value != there[field] && value != unsaid[field])
         add(std::string{path}.append(".").append(field),
             json_text(value) + " does not count: the cluster has " +
-                (there[field].is_null() ? "none" : json_text(there[field])),
+                (text_in(there, field.c_str()).empty() ? "none" : json_text(there[field])),
             apply());
   }
 

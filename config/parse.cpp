@@ -7,6 +7,7 @@
 #include "config/schema.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/ring/zone_copies.hpp"
+#include "protocol/topology/setting_table.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -100,13 +101,9 @@ bucket_config parse_bucket(const json& value, size_t index, const std::vector<pr
     reader.report("min_in_sync", std::to_string(*settings.min_in_sync) + " is more than n, " + std::to_string(bucket.n),
                   "1 to " + std::to_string(bucket.n));
   bucket.set_min_in_sync(std::min(settings.min_in_sync.value_or(0), bucket.n));
-  bucket.maxmemory = settings.maxmemory.value_or(0);
-  bucket.maxmemory_policy = settings.maxmemory_policy.value_or(bucket.maxmemory_policy);
-  bucket.ordered_pipelines = settings.ordered_pipelines.value_or(false);
-  bucket.primary_zone = settings.primary_zone.value_or("");
-  bucket.sloppy = settings.sloppy.value_or(!bucket.has_sessions());
-  bucket.durability = settings.durability.value_or(bucket.has_primaries() ? durability::fsync : bucket.durability);
-  bucket.read_repair = settings.read_repair.value_or(bucket.read_repair);
+  bucket.sloppy = !bucket.has_sessions();
+  bucket.durability = bucket.has_primaries() ? durability::fsync : durability::interval;
+  protocol::assign_settings(bucket, settings);
   reader.report_unknown();
   return bucket;
 }

@@ -3,6 +3,7 @@
 #include "config/bucket_settings.hpp"
 #include "config/current_file.hpp"
 #include "config/loose_json.hpp"
+#include "protocol/topology/setting_table.hpp"
 
 #include <fmt/format.h>
 
@@ -109,7 +110,6 @@ private:
       there[text_in(b, "name")] = b;
     for (const auto& b : wanted_.buckets) {
       auto known = there.find(b.name);
-      auto all = settings_of(b);
       if (known == there.end()) {
         result_.changes.push_back({{"create-bucket", definition_of(b)}});
         continue;
@@ -124,7 +124,7 @@ private:
         return fmt::format(
             "bucket {}: the file says {}, the cluster has {} (allowed: what it was created with, or another name)",
             b.name, here, created);
-      auto before = fields_now(now);
+      auto before = fields_now(now), all = settings_of(b, now);
       json settings{{"name", b.name}};
       if (b.has_primaries() && now.contains("min_in_sync") && b.min_in_sync_of(b.n) != 0) // Older releases lack it.
         all["min_in_sync"] = b.min_in_sync_of(b.n);
@@ -134,12 +134,8 @@ private:
         all.erase("ordered_pipelines");
       }
       // A file from before the sharding cannot name this field, and its clients rely on the order.
-      if (now.contains("ordered_pipelines") && !(b.in_one_partition && now.contains("was_one_partition")))
-        all["ordered_pipelines"] = b.ordered_pipelines;
-      if (now.contains("primary_zone"))
-        all["primary_zone"] = b.primary_zone;
-      if (now.contains("maxmemory"))
-        all.update(budget_json(b.maxmemory, b.maxmemory_policy));
+      if (b.in_one_partition && now.contains("was_one_partition"))
+        all.erase("ordered_pipelines");
       auto differs = [&](const char* field) { return all.contains(field) && before[field] != all[field]; };
       auto other_numbers = copies_of(quorums_to_be(now)) != b.n || differs("r") || differs("w");
       for (const auto& [field, value] : all.items())
@@ -155,17 +151,11 @@ private:
   static json fields_now(const json& b) {
     const auto& numbers = quorums_to_be(b);
     const auto* copies = numbers.contains("n_per_zone") ? "n_per_zone" : "n";
-    return {{copies, field_in(numbers, copies)},
-            {"r", field_in(numbers, "r")},
-            {"w", field_in(numbers, "w")},
-            {"primary_zone", text_in(b, "primary_zone")},
-            {"sloppy", text_in(b, "quorum") == "sloppy"},
-            {"durability", text_in(b, "durability")},
-            {"read_repair", text_in(b, "read_repair")},
-            {"ordered_pipelines", b.contains("ordered_pipelines")},
-            {"maxmemory", number_in(b, "maxmemory")},
-            {"maxmemory_policy", text_in(b, "maxmemory_policy")},
-            {"min_in_sync", number_in(b, "min_in_sync")}};
+    json fields = settings_in_shown(b, protocol::scope::all);
+    for (const auto* name : {copies, "r", "w"})
+      fields[name] = field_in(numbers, name);
+    fields["min_in_sync"] = number_in(b, "min_in_sync");
+    return fields;
   }
 
   const cluster_config& wanted_;

@@ -93,16 +93,9 @@ nlohmann::json kept_json(const protocol::ring& ring) {
 
 nlohmann::json to_json(const protocol::bucket& b, bool joint) {
   nlohmann::json result{
-      {"name", b.name},
-      {"db", b.db},
-      {"mode", protocol::word_of(b.mode)},
-      {"conflict", protocol::word_of(b.conflict)},
-      {"quorum", b.sloppy ? "sloppy" : "strict"},
-      {"durability", b.durability == durability::fsync ? "fsync" : "interval"},
-      {"read_repair", b.read_repair == protocol::read_repair::foreground ? "foreground" : "background"}};
+      {"name", b.name}, {"db", b.db}, {"mode", protocol::word_of(b.mode)}, {"conflict", protocol::word_of(b.conflict)}};
+  result.update(config::shown_settings(b));
   result.update(config::quorums_json(b.present()));
-  if (!b.primary_zone.empty())
-    result["primary_zone"] = b.primary_zone;
   if (b.has_primaries()) {
     result["transactions"] = config::transactions_of(b);
     if (auto least = b.min_in_sync_of(joint ? b.beside().n : b.n); least != 0)
@@ -110,10 +103,6 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
   }
   if (b.predecessor)
     result.update({{"partitions", b.shards}, {"was_one_partition", true}});
-  if (b.ordered_pipelines)
-    result["ordered_pipelines"] = true;
-  if (b.has_eviction_settings())
-    result.update(config::budget_json(b.maxmemory, b.maxmemory_policy));
   if (b.other && joint)
     result["next"] = config::quorums_json(*b.other);
   return result;

@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "config/bucket_settings.hpp"
 #include "config/topology_changes.hpp"
+#include "protocol/topology/setting_table.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
 #include <CLI/CLI.hpp>
@@ -163,9 +164,12 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_flag("--yes", options->yes, "Drop or shard without asking for confirmation");
   command->add_flag("--wait", options->wait, "With shard: show the progress until the job has ended");
   command->footer(
-      "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "
-      "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions,\n"
-      "primary_zone, ordered_pipelines, maxmemory and maxmemory_policy.\n"
+      "Fields, as in the configuration file: " +
+      joined(protocol::setting_names(protocol::scope::basic, {"n", "r", "w"})) +
+      ". create also takes db, conflict\nand mode (eventual, causal or strong). Strong buckets take " +
+      joined(protocol::setting_names(protocol::scope::every, {"n", "min_in_sync"})) + ", transactions,\n" +
+      config::optional_settings_in_words() +
+      ".\n"
       "set keeps omitted fields. create defaults to n=3 (at most the number of nodes), r and w a majority of n\n(1 in "
       "a causal bucket), and the lowest free db. Default values of r and w follow n. Changing n adds or\nremoves "
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"

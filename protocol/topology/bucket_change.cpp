@@ -1,5 +1,7 @@
 #include "protocol/topology/bucket_change.hpp"
 
+#include "protocol/topology/setting_table.hpp"
+
 namespace crema::protocol {
 
 namespace {
@@ -11,6 +13,12 @@ std::string to_words(const bucket_settings& x) {
     if (value)
       add(name + (" " + std::to_string(*value)));
   };
+  auto add_rows = [&](unsigned scopes) {
+    for_each_setting(scopes, [&](const auto& row) {
+      if (const auto& value = x.*row.given)
+        add(row.words(*value));
+    });
+  };
   if (x.n)
     add("n " + copies_in_words(*x.n));
   number("n_per_zone", x.n_per_zone);
@@ -20,21 +28,11 @@ std::string to_words(const bucket_settings& x) {
   number("w", x.w);
   if (x.local_w.value_or(false))
     add("w local");
-  if (x.primary_zone)
-    add(x.primary_zone->empty() ? "no primary_zone" : "primary_zone " + *x.primary_zone);
+  add_rows(scope::strong);
   number("min_in_sync", x.min_in_sync);
-  if (x.maxmemory)
-    add("maxmemory " + std::to_string(*x.maxmemory));
-  if (x.maxmemory_policy)
-    add(word_of(*x.maxmemory_policy));
-  if (x.ordered_pipelines)
-    add(*x.ordered_pipelines ? "ordered pipelines" : "pipelines ordered by key");
-  if (x.sloppy)
-    add(*x.sloppy ? "sloppy" : "strict");
-  if (x.durability)
-    add(*x.durability == durability::fsync ? "durability fsync" : "durability interval");
-  if (x.read_repair)
-    add(*x.read_repair == read_repair::foreground ? "read repair in the foreground" : "read repair in the background");
+  add_rows(scope::evicting);
+  add_rows(scope::sharded);
+  add_rows(scope::basic);
   return text;
 }
 

@@ -1,6 +1,7 @@
 #include "protocol/topology/bucket_draft.hpp"
 
 #include "protocol/ring/zone_copies.hpp"
+#include "protocol/topology/setting_table.hpp"
 
 namespace crema::protocol {
 
@@ -17,14 +18,24 @@ void apply_bucket_numbers(bucket& b, const bucket_settings& to, const std::vecto
   b.w = to.w.value_or(b.w);
 }
 
-std::string check_settings_for_zones(const bucket& b, const bucket_settings& to, const std::vector<member>& members) {
+/// The name of a setting of this scope that is given, or an empty text.
+std::string name_of_given(const bucket_settings& to, unsigned applies_to) {
+  std::string name;
+  for_each_setting(applies_to, [&](const auto& row) { name = to.*row.given ? row.name : name; });
+  return name;
+}
+
+constexpr const char* needs_primaries =
+    " has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
+
+std::string check_mode_and_zones(const bucket& b, const bucket_settings& to, const std::vector<member>& members) {
   auto is_local = b.zones.local_r || b.zones.local_w;
   if (is_local && b.has_primaries())
     return "\"local\" has no meaning in a strong bucket: every in-sync replica takes part (allowed: primary_zone)";
   if (is_local && b.zones.n_per_zone == 0)
     return std::string{local_needs_copies_per_zone} + " (allowed: n_per_zone in place of n, or numbers for r and w)";
-  if (to.primary_zone && !b.has_primaries())
-    return "primary_zone has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
+  if (auto name = name_of_given(to, scope::strong); !name.empty() && !b.has_primaries())
+    return name + needs_primaries;
   if (to.primary_zone && !b.primary_zone.empty() && !has_zone(members, b.primary_zone))
     return "primary_zone: no node is in zone \"" + b.primary_zone +
            "\" (allowed: the zone of a node, or \"\" for none)";
@@ -35,23 +46,17 @@ std::string check_settings_for_zones(const bucket& b, const bucket_settings& to,
 
 std::string apply_bucket_settings(bucket& b, const bucket_settings& to, const std::vector<member>& members) {
   apply_bucket_numbers(b, to, members);
-  b.primary_zone = to.primary_zone.value_or(b.primary_zone);
-  b.sloppy = to.sloppy.value_or(b.sloppy);
-  b.durability = to.durability.value_or(b.durability);
-  b.read_repair = to.read_repair.value_or(b.read_repair);
   b.set_min_in_sync(to.min_in_sync.value_or(b.min_in_sync));
-  b.maxmemory = to.maxmemory.value_or(b.maxmemory);
-  b.maxmemory_policy = to.maxmemory_policy.value_or(b.maxmemory_policy);
-  b.ordered_pipelines = to.ordered_pipelines.value_or(b.ordered_pipelines);
-  if (to.ordered_pipelines && !b.is_sharded())
-    return std::string{"ordered_pipelines "} + only_sharded_buckets_order + " (allowed: the other fields)";
+  assign_settings(b, to);
+  if (auto name = name_of_given(to, scope::sharded); !name.empty() && !b.is_sharded())
+    return name + " " + only_sharded_buckets_order + " (allowed: the other fields)";
   if (b.has_eviction_settings() && !b.has_primaries())
     return std::string{only_strong_buckets_evict} + " (allowed: maxmemory and its policy in a strong bucket)";
   if (to.min_in_sync && !b.has_primaries())
-    return "min_in_sync has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
+    return std::string{"min_in_sync"} + needs_primaries;
   if (b.sloppy && b.has_sessions())
     return "sloppy has no meaning in a causal bucket: one owner is enough there (allowed: false)";
-  auto why = check_settings_for_zones(b, to, members);
+  auto why = check_mode_and_zones(b, to, members);
   return why.empty() ? check_bucket_numbers(b, members) : why;
 }
 
