@@ -2,16 +2,15 @@
 //
 // A batch is a varint count, followed by its operations or answers. The first byte of such an item has its kind in the
 // lower half, and flags in the upper half. op_layout() and answer_layout() state the rest, for both directions.
-// A number is a varint unless it is marked as u64. A string is a varint size followed by its bytes.
+// base/byte_layout.hpp gives the encodings of their fields.
 #include "messages/replica.hpp"
 
-#include "base/bytes.hpp"
+#include "base/byte_layout.hpp"
 #include "protocol/planted.hpp"
-
-#include <limits>
 
 namespace crema {
 
+using protocol::as_u64;
 using protocol::byte_reader;
 using protocol::byte_writer;
 
@@ -27,20 +26,12 @@ constexpr size_t op_bytes_min = 5;
 constexpr size_t answer_bytes_min = 2;
 constexpr size_t fixed_bytes = 64; // Of an operation or answer, at most, beside its strings.
 
-/// Marks a field that travels as eight bytes.
-template <class T>
-struct u64 {
-  T& value;
-};
-template <class T>
-u64(T&) -> u64<T>;
-
 template <class T>
 bool is_default(const T& x) {
   return x == T{};
 }
 template <class T>
-bool is_default(u64<T> x) {
+bool is_default(protocol::fixed_width<8, T> x) {
   return is_default(x.value);
 }
 
@@ -62,7 +53,6 @@ bool op_layout(Io& io, Op& x) {
          bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link,
          after, settled_below, sole_source] = x;
   const auto sends_contexts = !protocol::planted(protocol::bug::context_not_sent);
-  io.kind(what, what == kind::outline && !io.since(first_with_outline) ? kind::get : what);
   io.flag(0x80, fallback);
   io(request, bucket, partition, key);
   switch (what) {
@@ -87,7 +77,7 @@ bool op_layout(Io& io, Op& x) {
       io.flag(0x10, only_in_order);
     if (io.since(first_with_sites))
       io.flag(0x20, may_be_held);
-    io(data, u64{dot_replica}, dot_counter, u64{time});
+    io(data, as_u64(dot_replica), dot_counter, as_u64(time));
     return true;
   case kind::get:
   case kind::digest:
@@ -107,7 +97,7 @@ bool op_layout(Io& io, Op& x) {
   case kind::run:
     if (io.since(first_with_copy_windows))
       io.flag(0x40, takes_pieces);
-    io(data, u64{dot_replica}, dot_counter);
+    io(data, as_u64(dot_replica), dot_counter);
     if (io.since(first_with_copy_numbers))
       io(time);
     if (io.since(first_with_awaited_replies))
@@ -116,7 +106,7 @@ bool op_layout(Io& io, Op& x) {
   case kind::everywhere:
     io(data);
     if (sends_contexts && io.flag(0x20, has_context))
-      io(context, u64{time});
+      io(context, as_u64(time));
     return io.since(first_with_modes);
   case kind::follower_read:
     io(data, dot_replica, dot_counter);
@@ -125,7 +115,7 @@ bool op_layout(Io& io, Op& x) {
     io(ttl_ms);
     return io.since(first_with_pauses);
   case kind::probe:
-    io(u64{dot_replica}, dot_counter, time);
+    io(as_u64(dot_replica), dot_counter, time);
     return io.since(first_with_progress);
   case kind::piece:
     io(data);
@@ -143,7 +133,6 @@ bool answer_layout(Io& io, Answer& x) {
   using kind = replica_answer::kind;
   auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
          has_crossed, data, clock_lead, sole_source, hot_key, has_cut_off_mark] = x;
-  io.kind(what, what);
   io(request);
   switch (what) {
   case kind::given:
@@ -152,9 +141,10 @@ bool answer_layout(Io& io, Answer& x) {
       io.flag(0x40, fresh);
     if (io.since(first_with_sites)) {
       io.flag(0x20, has_cut_off_mark);
-      io.unless_default(0x10, u64{sole_source});
+      if (io.flag(0x10, sole_source))
+        io(as_u64(*sole_source));
     }
-    io(u64{dot_replica}, dot_counter, u64{time}, data);
+    io(as_u64(dot_replica), dot_counter, as_u64(time), data);
     return true;
   case kind::written:
     if (io.since(first_with_fresh_writes))
@@ -168,10 +158,10 @@ bool answer_layout(Io& io, Answer& x) {
   case kind::object:
   case kind::outline:
   case kind::digest:
-    if (io.since(first_with_sites))
-      io.unless_default(0x10, u64{sole_source});
-    io(u64{digest});
-    io.unless_default(0x20, u64{clock});
+    if (io.since(first_with_sites) && io.flag(0x10, sole_source))
+      io(as_u64(*sole_source));
+    io(as_u64(digest));
+    io.unless_default(0x20, as_u64(clock));
     if (what != kind::digest) {
       io.flag(0x40, fresh);
       io(data);
@@ -180,8 +170,11 @@ bool answer_layout(Io& io, Answer& x) {
   case kind::refused:
     if (io.since(first_with_awaited_replies))
       io.flag(0x10, not_run);
-    io.status(x);
-    io(u64{time}, data);
+    if constexpr (Io::reads)
+      io(status);
+    else
+      io(status_for(io.version, x));
+    io(as_u64(time), data);
     return true;
   case kind::ran:
     if (io.since(first_with_transactions))
@@ -191,7 +184,7 @@ bool answer_layout(Io& io, Answer& x) {
       io(dot_replica, dot_counter);
     io(data);
     if (io.since(first_with_lock_modes))
-      io.unless_default(0x20, u64{hot_key});
+      io.unless_default(0x20, as_u64(hot_key));
     return io.since(first_with_modes);
   case kind::progress:
     io.flag(0x80, durable);
@@ -206,98 +199,65 @@ bool answer_layout(Io& io, Answer& x) {
 }
 
 /// Appends one item to a batch.
-class item_writer {
-public:
-  item_writer(std::string& bytes, uint16_t version) : out_(bytes), head_at_(bytes.size()), version_(version) {}
+struct item_writer : protocol::layout_writer {
+  uint16_t version;
+  size_t head_at = out.buffer().size();
 
-  void write(const replica_op& x) { op_layout(*this, x); }
-  void write(const replica_answer& x) { answer_layout(*this, x); }
-
-  bool since(uint16_t first_version) const { return version_ >= first_version; }
-  template <class Kind>
-  void kind(Kind /*own*/, Kind sent) {
-    out_.u8(static_cast<uint8_t>(sent));
+  void write(const replica_op& x) {
+    (*this)(x.what == replica_op::kind::outline && !since(first_with_outline) ? replica_op::kind::get : x.what);
+    op_layout(*this, x);
   }
-  /// @returns the flag's value.
-  bool flag(uint8_t bit, bool is_set) {
-    if (is_set)
-      out_.buffer()[head_at_] = static_cast<char>(out_.buffer()[head_at_] | bit);
-    return is_set;
+  void write(const replica_answer& x) {
+    (*this)(x.what);
+    answer_layout(*this, x);
+  }
+
+  bool since(uint16_t first_version) const { return version >= first_version; }
+  /// @param x a bool, or an optional field whose presence the flag tells. @returns the flag's value.
+  template <class T>
+  bool flag(uint8_t bit, const T& x) {
+    if (x)
+      out.buffer()[head_at] = static_cast<char>(out.buffer()[head_at] | bit);
+    return static_cast<bool>(x);
   }
   /// A field with its default value is left out. The flag says that it is there.
   template <class Field>
   void unless_default(uint8_t bit, const Field& x) {
     if (flag(bit, !is_default(x)))
-      field(x);
+      (*this)(x);
   }
-  void status(const replica_answer& x) { out_.u8(static_cast<uint8_t>(status_for(version_, x))); }
-  template <class... Fields>
-  void operator()(const Fields&... all) {
-    (field(all), ...);
-  }
-
-private:
-  void field(uint64_t x) { out_.varint(x); }
-  void field(const std::string& x) { out_.bytes(x); }
-  void field(u64<const uint64_t> x) { out_.u64(x.value); }
-  void field(u64<const std::optional<uint64_t>> x) { out_.u64(x.value.value_or(0)); }
-
-  byte_writer out_;
-  size_t head_at_;
-  uint16_t version_;
 };
 
 /// Reads one item, with the members of item_writer. Fails the input at a kind or flag that the version lacks.
-class item_reader {
-public:
-  item_reader(byte_reader& in, uint16_t version) : in_(in), head_(in.u8()), version_(version) {}
+struct item_reader : protocol::layout_reader {
+  uint16_t version;
+  uint8_t head = in.u8(); ///< The kind, and the flags that the layout has not yet named.
 
-  void read(replica_op& x) { require(op_layout(*this, x) && head_ <= kind_mask); }
-  void read(replica_answer& x) { require(answer_layout(*this, x) && head_ <= kind_mask); }
-
-  bool since(uint16_t first_version) const { return version_ >= first_version; }
-  template <class Kind>
-  void kind(Kind& x, Kind /*sent*/) {
-    x = static_cast<Kind>(head_ & kind_mask);
+  void read(replica_op& x) {
+    x.what = static_cast<replica_op::kind>(head & kind_mask);
+    require(op_layout(*this, x) && head <= kind_mask);
   }
-  bool flag(uint8_t bit, bool& is_set) {
-    is_set = (head_ & bit) != 0;
-    head_ &= ~bit;
-    return is_set;
+  void read(replica_answer& x) {
+    x.what = static_cast<replica_answer::kind>(head & kind_mask);
+    require(answer_layout(*this, x) && head <= kind_mask);
+  }
+
+  bool since(uint16_t first_version) const { return version >= first_version; }
+  template <class T>
+  bool flag(uint8_t bit, T& x) {
+    if ((head & bit) == 0)
+      return false;
+    head ^= bit;
+    x = true; // An optional field gets its value next.
+    return true;
   }
   template <class Field>
   void unless_default(uint8_t bit, Field&& x) {
     if (auto is_there = false; flag(bit, is_there)) {
-      field(x);
+      (*this)(x);
       require(!is_default(x));
     }
   }
-  void status(replica_answer& x) { x.status = static_cast<errc>(in_.u8()); }
-  template <class... Fields>
-  void operator()(Fields&&... all) {
-    (field(all), ...);
-  }
-
-private:
-  void require(bool is_valid) {
-    if (!is_valid)
-      in_.fail();
-  }
-  void field(uint64_t& x) { x = in_.varint(); }
-  void field(uint16_t& x) {
-    auto wide = in_.varint();
-    require(wide <= std::numeric_limits<uint16_t>::max());
-    x = static_cast<uint16_t>(wide);
-  }
-  void field(std::string& x) { x = in_.bytes(); }
-  template <class T>
-  void field(u64<T> x) {
-    x.value = in_.u64();
-  }
-
-  byte_reader& in_;
-  uint8_t head_; // The kind, and the flags that the layout has not yet named.
-  uint16_t version_;
 };
 
 size_t size_of(const replica_op& x) {
@@ -312,9 +272,10 @@ std::string encode_all(const std::vector<Item>& items, uint16_t version) {
   for (const auto& x : items)
     size += size_of(x);
   bytes.reserve(size);
-  byte_writer{bytes}.varint(items.size());
+  byte_writer out{bytes};
+  out.varint(items.size());
   for (const auto& x : items)
-    item_writer{bytes, version}.write(x);
+    item_writer{{out}, version}.write(x);
   return bytes;
 }
 
@@ -327,7 +288,7 @@ bool decode_all(std::string_view bytes, std::vector<Item>& items, size_t bytes_m
     return false;
   items.reserve(count);
   for (uint64_t i = 0; i < count && in.ok(); ++i)
-    item_reader{in, version}.read(items.emplace_back());
+    item_reader{{in}, version}.read(items.emplace_back());
   return in.finished();
 }
 
