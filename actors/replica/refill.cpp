@@ -5,6 +5,7 @@
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/sync/tombstone_load.hpp"
 
 #include <fmt/format.h>
 

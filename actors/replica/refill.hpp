@@ -5,6 +5,7 @@
 #include "actors/replica/catch_up_pages.hpp"
 #include "actors/replica/read_queue.hpp"
 #include "protocol/sync/damaged_copy.hpp"
+#include "protocol/sync/sync_plan.hpp"
 
 namespace crema {
 

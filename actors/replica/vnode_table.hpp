@@ -4,7 +4,6 @@
 #include "actors/node_env.hpp"
 #include "actors/replica/group_commit.hpp"
 #include "actors/replica/held_vnode.hpp"
-#include "protocol/sync/sync_planner.hpp"
 
 #include <functional>
 #include <set>

@@ -4,7 +4,9 @@
 #include "base/latency_tail.hpp"
 #include "messages/copy_progress.hpp"
 #include "protocol/data/node_set.hpp"
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/sync_plan.hpp"
+#include "protocol/sync/sync_reports.hpp"
+#include "protocol/sync/tombstone_load.hpp"
 
 #include <chrono>
 #include <functional>

@@ -1,5 +1,7 @@
 #include "protocol/sync/sync_backlog.hpp"
 
+#include "protocol/sync/sync_planner.hpp"
+
 #include <algorithm>
 
 namespace crema::protocol {

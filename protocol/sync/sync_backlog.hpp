@@ -4,7 +4,8 @@
 // round after a peer has come or gone. Later writes reach the owners directly.
 #pragma once
 
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/ring/ring.hpp"
+#include "protocol/sync/sync_reports.hpp"
 
 namespace crema::protocol {
 
@@ -14,6 +15,8 @@ struct backlog_report {
   bool is_measured = false;   ///< False until all peers that are up have reported.
   std::set<node_id> behind{}; ///< Owners of this node's vnodes that miss the goal, or are incomplete.
 };
+
+class sync_planner;
 
 class sync_backlog {
 public:
@@ -30,10 +33,10 @@ private:
   struct peer_round {
     uint64_t asked = 0, answered = 0, epoch = 0;
   };
-  std::optional<sync_planner::clocks> measure(const sync_planner& planner) const;
+  std::optional<clocks_by_vnode> measure(const sync_planner& planner) const;
 
   std::map<node_id, peer_round> up_;
-  std::optional<sync_planner::clocks> goal_; // Emptied when it is reached.
+  std::optional<clocks_by_vnode> goal_; // Emptied when it is reached.
   std::set<node_id> behind_;
   bool has_caught_up_ = false;
   bool is_confirmed_ = false; // It has caught up with a majority, so peers that come later do not change that.

@@ -4,13 +4,12 @@
 // so an idle cluster costs nothing.
 #pragma once
 
-#include "base/types.hpp"
-#include "protocol/data/dot_clock.hpp"
-#include "protocol/data/vnode_record.hpp"
 #include "protocol/link/peer_distances.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/sync/hold_back/hold_back.hpp"
 #include "protocol/sync/settled_writes.hpp"
+#include "protocol/sync/sync_plan.hpp"
+#include "protocol/sync/sync_reports.hpp"
 #include "protocol/sync/tombstone_load.hpp"
 
 #include <chrono>
@@ -21,131 +20,6 @@
 #include <vector>
 
 namespace crema::protocol {
-
-/// What a node says of one of its vnodes. The clock is one that a crash of its machine cannot take back.
-struct vnode_note {
-  vnode_id id;
-  vnode_role role = vnode_role::owner;
-  vnode_state state = vnode_state::unsure;
-  dot_clock clock;
-  /// Of a complete owner, told to one peer: it began when both of them were unsure, and the peer has been up since.
-  bool bootstrapped_with_you = false;
-  /// An owner that makes a copy of another beside it, which may have what no clock tells.
-  bool copying = false;
-
-  /// An owner whose clock says what it has.
-  bool whole() const { return role == vnode_role::owner && is_whole(state); }
-  bool complete() const { return role == vnode_role::owner && state == vnode_state::complete; }
-  bool damaged() const { return role == vnode_role::owner && state == vnode_state::damaged; }
-  /// Can others catch up from it?
-  bool gives() const { return role == vnode_role::temporary || is_whole(state); }
-};
-
-/// What only its own node knows of a vnode.
-struct vnode_facts {
-  bool has_due_entries = false;
-  /// Temporary: too old or too large to wait for owners that are away.
-  bool overdue = false;
-  /// The log is as long as it may be for owners that are away: they will be refilled.
-  bool log_full = false;
-  /// Of a bucket with sessions, since a crash of the machine: it may lack some of what every owner had acknowledged.
-  bool after_crash = false;
-  uint64_t bytes = 0;    ///< Temporary: about what it holds.
-  uint64_t keys = 0;     ///< Temporary: about how many different ones.
-  uint64_t since_ms = 0; ///< Temporary: by its node's wall clock.
-  uint64_t epoch = 0;    ///< Owner: ring::since of its partition when it became complete.
-};
-
-/// A temporary vnode, for operators.
-struct hint_view {
-  vnode_id vnode;
-  std::vector<node_id> waits_for; ///< Owners not known to have all of it.
-  uint64_t writes = 0;
-  uint64_t bytes = 0;
-  uint64_t keys = 0;
-  uint64_t since_ms = 0;
-};
-
-/// A write in a bucket with sessions that not all owners have, for operators.
-struct unsettled_view {
-  vnode_id vnode;
-  dot write;
-  std::chrono::nanoseconds age{};
-  std::vector<node_id> lacking;
-};
-
-/// How a node that has a vnode stands among the others that have it, as far as they told.
-struct standing {
-  node_id node;
-  vnode_role role;
-  uint64_t writes = 0; ///< That it knows, ever.
-  uint64_t lacks = 0;  ///< That others know.
-};
-
-struct catch_up_task {
-  vnode_id vnode;
-  node_id from{};
-};
-/// Copy the vnode of `from` and join the own one into it. `behind`: although the own one is whole.
-struct refill_task {
-  vnode_id vnode;
-  node_id from{};
-  bool behind = false;
-  bool is_last_resort = false; ///< The vnode is damaged, and no other copy has a write of it that the source lacks.
-  /// The vnode is damaged, and these are all other copies, of which none can repair it. It joins each of them instead
-  /// of `from`, and then serves what they have together.
-  std::vector<node_id> pooled{};
-};
-/// The copy has learned from enough others: it may be read.
-struct opening_task {
-  vnode_id vnode;
-  dot_clock met;      ///< The clock with which that is so.
-  uint64_t epoch = 0; ///< And ring::since of its partition.
-};
-/// No owner in reach is complete, and none that might know more has to be waited for: begin with what there is.
-struct bootstrap_task {
-  vnode_id vnode;
-};
-/// Every owner has `covered` on disk (`early`: every owner that is up): drop the temporary vnode if it holds no more.
-struct drop_task {
-  vnode_id vnode;
-  dot_clock covered;
-  bool early = false;
-};
-/// Every owner (or, if the log is full, every one that is up) has `stable` on disk: it may leave the log. Every write
-/// with a time up to `horizon` is among it, and none such can turn up any more.
-struct settle_task {
-  vnode_id vnode;
-  dot_clock stable;
-  timestamp horizon = 0;
-  bool by_all = true; ///< Not only by those that are up.
-  /// All owners have every write that any member had by this time, so no PERSIST of an earlier deadline is missing.
-  uint64_t expired_ms = 0;
-};
-
-/// Nobody has these dots any more, nor will: their gaps in the clock are to be closed.
-struct closing_task {
-  vnode_id vnode;
-  dot_clock lost;
-};
-
-struct sync_plan {
-  std::vector<catch_up_task> catch_ups;
-  std::vector<refill_task> refills;
-  std::vector<bootstrap_task> bootstraps;
-  std::vector<opening_task> openings;
-  std::vector<drop_task> drops;
-  std::vector<settle_task> settles;
-  std::vector<closing_task> closings;
-  uint64_t expired_ms = 0; ///< What expires at or before this is expired for every node; 0: unknown.
-};
-
-/// What a node knows of data directories, each named by a random id that is never 0 (docs/internals/eventual.md, "New
-/// vnodes").
-struct known_directories {
-  uint64_t own = 0;                  ///< 0: unknown.
-  std::map<node_id, uint64_t> first; ///< The first one that it met of each member, itself included.
-};
 
 /// What has changed for one peer since it was last told.
 struct sync_news {
@@ -261,7 +135,7 @@ public:
   /// True if a vnode has vnode_facts::after_crash.
   bool recovers() const;
   /// What this node has on disk.
-  using clocks = std::map<vnode_id, dot_clock>;
+  using clocks = clocks_by_vnode;
   clocks own_clocks() const;
   /// The owners, linked or not, that are not known to have all of `these` on disk, and how many writes each lacks at
   /// most.

@@ -4,7 +4,7 @@
 
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/ring/ring.hpp"
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/sync_plan.hpp"
 
 #include <cstdint>
 #include <optional>

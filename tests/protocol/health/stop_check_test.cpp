@@ -1,5 +1,7 @@
 #include "protocol/health/stop_check.hpp"
 
+#include "protocol/sync/sync_planner.hpp"
+
 #include <gtest/gtest.h>
 
 namespace crema::protocol::stop_check_test {
