@@ -8,9 +8,9 @@
 
 namespace crema {
 
-/// Every control request starts with these, and its answer, if it has none of them, with the version of the request.
-/// What answers and requests hold many of does not know the version: it never changes. Templates: a struct of its own
-/// per request keeps handlers apart.
+/// The first fields of every control request. An answer without them starts with the version of its request. The
+/// elements of lists carry no version, so their layout must never change. Each request has its own type, and so its own
+/// handler.
 template <class Derived>
 struct vnode_request {
   uint16_t version = message_version_newest;
@@ -27,7 +27,7 @@ struct vnode_request {
   }
 };
 
-/// What does the vnode know? -> clock_reply.
+/// Asks for the clock of a vnode. -> clock_reply.
 struct clock_request : vnode_request<clock_request> {
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, clock_request& x) {
@@ -45,12 +45,12 @@ struct clock_reply {
   }
 };
 
-/// Catch-up: what does a replica with `clock` lack? Of one key, or, if `key` is empty, of any. -> page_message.
-/// Refused as `behind` if it lacks what is no longer in the log.
+/// Catch-up: asks for the writes that a replica with `clock` lacks, of `key` or, if that is empty, of any key.
+/// -> page_message. Refused as `behind` if the clock lacks a dot that was trimmed from the log.
 struct page_request : vnode_request<page_request> {
   std::string key;
   std::string clock;
-  uint32_t bytes_max = 0; ///< About; one key is always sent whole.
+  uint32_t bytes_max = 0; ///< Approximate, because a key is never split.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, page_request& x) {
@@ -59,7 +59,7 @@ struct page_request : vnode_request<page_request> {
   }
 };
 
-/// One key: its state, expanded, and those of its dots that are new to the asker.
+/// One key: its state, expanded, and those of its dots that the requester lacks.
 struct key_state {
   std::string key;
   std::string object;
@@ -71,9 +71,9 @@ struct key_state {
   }
 };
 
-/// Some keys of catch-up. Sent to the replica that lacks them, it is answered by page_applied.
+/// A page of a catch-up. The handoff actor passes it on to the replica that lacks these keys. -> page_applied.
 struct page_message : vnode_request<page_message> {
-  int64_t heard = 0; ///< When sent there: as in replica_batch.
+  int64_t heard = 0; ///< As in replica_batch. Set when the page is passed on.
   std::vector<key_state> keys;
 
   size_t bytes() const {
@@ -91,7 +91,7 @@ struct page_message : vnode_request<page_message> {
 struct page_applied {
   uint16_t version = message_version_newest;
   uint64_t dots_new = 0;
-  std::string clock; ///< Of the vnode, afterwards.
+  std::string clock; ///< The vnode's clock after the page.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, page_applied& x) {
@@ -99,15 +99,15 @@ struct page_applied {
   }
 };
 
-/// Refill: the next part of a copy of the vnode, from the same data that gave the parts before. -> fill_page.
-///   begin   nothing yet; the answer names the clock from which `rest` will go on
+/// Refill: asks for the next page of a copy of the vnode. All pages must have the same `source`. -> fill_page.
+///   begin   no data; the answer has the source's clock, from which `rest` continues
 ///   data    all objects, as stored, in key order
-///   log     the dot log: of the dots in `clock` without `trimmed`
+///   log     the log entries of the dots that are in `clock` and not in `trimmed`
 ///   rest    what has changed since `clock`; the answer that has all of it (`done`) makes the copy complete
 enum class fill_stage : uint8_t { begin = 0, data = 1, log = 2, rest = 3 };
 struct fill_request : vnode_request<fill_request> {
   fill_stage stage = fill_stage::begin;
-  uint64_t source = 0;          ///< fill_page::source of what it was begun with; 0 in begin.
+  uint64_t source = 0;          ///< The fill_page::source of the first page; 0 in begin.
   std::string after_key;        ///< data
   replica_id after_replica = 0; ///< log
   uint64_t after_counter = 0;   ///< log
@@ -122,7 +122,7 @@ struct fill_request : vnode_request<fill_request> {
   }
 };
 
-/// A key as it is stored; absent: it holds nothing any more.
+/// A key as it is stored. `present` is false if it has been erased.
 struct stored_key {
   std::string key;
   std::string object;
@@ -145,12 +145,12 @@ struct logged_dot {
 };
 struct fill_page : vnode_request<fill_page> {
   fill_stage stage = fill_stage::begin;
-  uint64_t source = 0; ///< Tells the data apart: another disk, or another copy on it.
+  uint64_t source = 0; ///< Changes when the source gets a new replica id, is refilled or is repaired.
   std::vector<stored_key> keys;
   std::vector<logged_dot> dots;
-  std::string clock;    ///< begin: of the source now. rest: what the copy reflects with this page.
+  std::string clock;    ///< begin: the source's clock. rest: the copy's clock after this page.
   std::string trimmed;  ///< begin, rest.
-  timestamp latest = 0; ///< rest: what the source gives from now on is later, and so must be what the copy gives.
+  timestamp latest = 0; ///< rest: the source's newest timestamp. The copy must assign only later ones.
   bool done = false;    ///< The stage ends with this page.
   std::string lost;     ///< begin, rest: the lost key_ranges and the remnants. Empty: the source is whole.
 
@@ -170,15 +170,14 @@ struct fill_page : vnode_request<fill_page> {
   }
 };
 
-/// Handoff -> peer's handoff: what has changed of the vnodes that both have to do with. Sent every sync interval, also
-/// when nothing has.
+/// A protocol::vnode_note on the wire.
 struct vnode_state_note {
   bucket_id bucket = 0;
   partition_id partition = 0;
   uint8_t role = 0;  ///< protocol::vnode_role; none: it is gone.
   uint8_t state = 0; ///< protocol::vnode_state.
   std::string clock;
-  bool bootstrapped_with_you = false; ///< protocol::vnode_note; the next one as well.
+  bool bootstrapped_with_you = false;
   bool copying = false;
 
   template <class Inspector>
@@ -187,25 +186,25 @@ struct vnode_state_note {
              x.bootstrapped_with_you, x.copying);
   }
 };
+/// Handoff -> peer's handoff: the changed vnodes that concern both nodes. Sent every sync interval, even without any.
 struct sync_state {
   uint16_t version = message_version_newest;
   uint64_t epoch = 0;
   node_id from{};
   uint64_t incarnation = 0;
-  uint64_t sequence = 0; ///< Counts from 1 per pair and incarnation; who misses one asks for all again (sync_resend).
-  bool full = false;     ///< Void is what was said before.
+  uint64_t sequence = 0; ///< Counts from 1 per receiver and incarnation. A gap is answered with sync_resend.
+  bool full = false;     ///< Starts a full state, which replaces all earlier notes.
   std::vector<vnode_state_note> notes;
-  /// With the last message of a round: no write that `from` gives from now on has a time up to this; its wall clock.
+  /// In the last message of a round: `from` assigns only timestamps above `latest` from now on; and its wall clock.
   timestamp latest = 0;
   uint64_t wall_ms = 0;
-  uint64_t asks = 0;    ///< A number; who has this message sends it back
-  uint64_t answers = 0; ///< with what it had on disk after that, or later. 0: nothing was asked yet.
-  /// Of the background work that `from` might do, the share that its clients bear, as far as it has tried
-  /// (sync_budget); and whether it does any.
+  uint64_t asks = 0;    ///< A growing number, which the receiver echoes in `answers`.
+  uint64_t answers = 0; ///< The notes were collected after this `asks` had arrived. 0: none has yet.
+  /// The share of the maximum background rate that the clients of `from` tolerate (sync_budget::share).
   uint32_t bearable = 0;
-  bool moves = false;
-  bool waits = false; ///< A page may be on its way to it for longer than most ever are.
-  /// protocol::known_directories, if something has changed; 0: nothing has.
+  bool moves = false; ///< `from` moves data in the background.
+  bool waits = false; ///< `from` has a stuck page or held writes, so it may still apply old writes.
+  /// The sender's protocol::known_directories. `directory` is 0 if they have not changed.
   uint64_t directory = 0;
   std::map<node_id, uint64_t> directories_met;
   // protocol::settled_writes, with the last message of a round.
@@ -222,7 +221,7 @@ struct sync_state {
   }
 };
 
-/// Handoff -> peer's handoff: tell me all.
+/// Handoff -> peer's handoff: asks for a full sync_state.
 struct sync_resend {
   uint16_t version = message_version_newest;
   node_id from{};
@@ -233,7 +232,7 @@ struct sync_resend {
   }
 };
 
-/// Handoff -> peer's handoff: begin a round now, a copy waits for what you will tell.
+/// Handoff -> peer's handoff: asks for a round now, because a vnode cannot become complete without it.
 struct sync_hurry {
   uint16_t version = message_version_newest;
   node_id from{};
@@ -244,8 +243,8 @@ struct sync_hurry {
   }
 };
 
-/// Scrub (docs/internals/eventual.md, "Scrub"): what does the vnode hold in the range `after` < key <= `until`? ->
-/// scrub_found.
+/// Scrub (docs/internals/eventual.md, "Scrub"): asks for the hash of the keys with `after` < key <= `until`.
+/// -> scrub_found.
 struct scrub_request : vnode_request<scrub_request> {
   std::string after; ///< Empty: from the beginning.
   std::string until; ///< Empty: to the end.
@@ -279,14 +278,14 @@ struct listed_key {
 };
 struct scrub_found {
   uint16_t version = message_version_newest;
-  bool end = false;   ///< Nothing is left of the range.
-  std::string until;  ///< Else: the last key that was looked at.
-  uint64_t keys = 0;  ///< Looked at.
-  uint64_t bytes = 0; ///< Of these.
+  bool end = false;   ///< The whole range was read.
+  std::string until;  ///< Otherwise the last key that was read.
+  uint64_t keys = 0;  ///< The number of keys read.
+  uint64_t bytes = 0; ///< Their size, with their objects.
   uint64_t hash = 0;  ///< protocol::range_hash
   std::vector<listed_key> listed;
-  std::string clock;           ///< If keys are listed: what they reflect.
-  bool has_summarized = false; ///< They also reflect the writes behind the summaries of the request.
+  std::string clock;           ///< With a list: the vnode's clock when the keys were read.
+  bool has_summarized = false; ///< The vnode also has the writes behind the summaries of the request.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_found& x) {
@@ -295,7 +294,7 @@ struct scrub_found {
   }
 };
 
-/// What is stored under these keys? -> scrub_states, of as many as fit, at least one.
+/// Asks for the objects of these keys. -> scrub_states, with as many as fit and at least one.
 struct scrub_read : vnode_request<scrub_read> {
   std::vector<std::string> keys;
   uint32_t bytes_max = 0;
@@ -307,8 +306,8 @@ struct scrub_read : vnode_request<scrub_read> {
 };
 struct scrub_states {
   uint16_t version = message_version_newest;
-  std::vector<std::string> objects; ///< As stored, of the first of the keys; empty: nothing.
-  std::string clock;                ///< What they reflect.
+  std::vector<std::string> objects; ///< As stored, for a prefix of the keys. Empty: the key is absent.
+  std::string clock;                ///< The vnode's clock when they were read.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_states& x) {
@@ -316,19 +315,20 @@ struct scrub_states {
   }
 };
 
-/// Put this in the place of what was found to be wrong, of each key unless it has changed. -> keys_repaired.
+/// The correct object for a key that a scrub has found wrong.
 struct key_repair {
   std::string key;
-  uint64_t held = 0;  ///< content_hashes::held of what is to be replaced.
-  std::string object; ///< Empty: nothing is to be held.
+  uint64_t held = 0;  ///< The content_hashes::held of the wrong object.
+  std::string object; ///< Empty: the key is to be erased.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, key_repair& x) {
     return f(caf::meta::type_name("crema::key_repair"), x.key, x.held, x.object);
   }
 };
+/// Replaces the wrong objects, except those that have changed since the scrub read them. -> keys_repaired.
 struct key_repairs : vnode_request<key_repairs> {
-  std::string clock; ///< Of the receiver, when it was read first: of none of the keys may it have learned more since.
+  std::string clock;            ///< The receiver's clock at the first reading. A key with a later write is refused.
   std::vector<key_repair> keys; ///< In key order.
 
   template <class Inspector>
@@ -339,7 +339,7 @@ struct key_repairs : vnode_request<key_repairs> {
 struct keys_repaired {
   uint16_t version = message_version_newest;
   uint64_t repaired = 0;
-  std::vector<uint32_t> refused; ///< Which of the keys, counted from 0: they changed meanwhile, or that cannot be told.
+  std::vector<uint32_t> refused; ///< The indices of the keys that have, or may have, changed meanwhile.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, keys_repaired& x) {
@@ -347,7 +347,7 @@ struct keys_repaired {
   }
 };
 
-/// How many live keys do these vnodes hold? -> count_reply.
+/// Asks for the number of live keys in these vnodes. -> count_reply.
 struct count_request {
   uint16_t version = message_version_newest;
   uint64_t epoch = 0;

@@ -26,7 +26,7 @@ public:
 
   const protocol::hold_back& rules() const { return rules_; }
   bool holds(vnode_id vnode, node_id source) const { return rules_.holds(source) && concerns(vnode); }
-  /// True if the repair would take a single value past the hold, and no request waits for it.
+  /// True if a read repair is to be skipped: its value would bypass the hold, and no request waits for it.
   bool bars(const repair_wanted& x) const {
     return x.request == 0 && rules_.separates(x.source, x.stale) && concerns(x.vnode);
   }

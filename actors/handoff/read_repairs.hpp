@@ -1,6 +1,6 @@
-// Catch-up of one key, for reads that found owners differing: ask the stale owner what it knows, fetch from the source
-// the key's state with the dots that are missing there, hand it over. Bounded in number and in flight; what does not
-// fit is dropped and counted, for the next read that notices the difference asks again.
+// Read repair is the catch-up of one key: get the stale owner's clock, fetch the key's state and the missing dots from
+// the source, and send them to the stale owner. The numbers of queued and running repairs are bounded. A repair beyond
+// that is dropped and counted, because the next read that notices the difference asks again.
 #pragma once
 
 #include "actors/handoff/sync_context.hpp"
@@ -27,8 +27,8 @@ public:
 private:
   struct job {
     repair_wanted what;
-    caf::strong_actor_ptr waiter; ///< Is told when it has ended; null: nobody.
-    /// Who waits has a job of its own: one that runs may have fetched what was there before.
+    caf::strong_actor_ptr waiter; ///< The actor that waits for repair_done, or null.
+    /// A waiting request gets its own job, because a running one may have fetched an older state.
     auto key() const { return std::tie(what.vnode, what.key, what.stale, what.source, what.request, waiter); }
     friend bool operator<(const job& a, const job& b) { return a.key() < b.key(); }
   };

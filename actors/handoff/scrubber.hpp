@@ -40,12 +40,12 @@ private:
     bool running = false;
     bool paused = false;
     bool cancelled = false;
-    bool by_itself = false; ///< Its time had come.
+    bool by_itself = false; ///< Started by the schedule, not by an operator.
     std::optional<bucket_id> bucket;
     std::optional<partition_id> partition;
-    std::deque<vnode_id> due; ///< After `now`.
+    std::deque<vnode_id> due; ///< The vnodes that follow `now`.
     vnode_id now;
-    std::function<void()> rest; ///< Of one that is paused: how it goes on.
+    std::function<void()> rest; ///< The continuation of a paused scrub.
     uint64_t vnodes = 0, vnodes_done = 0;
     uint64_t partial = 0; ///< Not compared with all owners, or not to the end.
     uint64_t keys = 0, differences = 0, repaired = 0, busy = 0;

@@ -26,19 +26,19 @@ struct sync_context {
     uint16_t version = message_version_newest;
     uint64_t received = 0;                            // Sequence number of the last sync_state from it.
     uint64_t incarnation = 0;                         // The process that sent that sync_state.
-    uint64_t asks = 0;                                // Its last question,
-    uint64_t asked_before = 0;                        // as it was when the present round began,
-    uint64_t answers = 0;                             // and the last one that ended.
-    bool resent = false;                              // It has been told everything again since the last round.
-    std::optional<time_point> stuck;                  // When a page of it was last waited for for long.
-    uint32_t bearable = protocol::sync_budget::whole; // What its clients bear of background work.
-    std::optional<time_point> moved;                  // When it last said that it does some.
-    time_point just_back_until;                       // What it tells is fetched at once.
+    uint64_t asks = 0;                                // The last sync_state::asks from it.
+    uint64_t asked_before = 0;                        // `asks` at the start of the present round.
+    uint64_t answers = 0;                             // `asks` at the start of the last finished round.
+    bool resent = false;                              // The full state was resent to it since the last round.
+    std::optional<time_point> stuck;                  // When a page from it was last found overdue.
+    uint32_t bearable = protocol::sync_budget::whole; // The share of the background rate that its clients tolerate.
+    std::optional<time_point> moved;                  // When it last reported background transfers.
+    time_point just_back_until;                       // Until then, writes that it reports are fetched at once.
   };
 
   caf::event_based_actor* self = nullptr;
   env_ptr env;
-  protocol::ring_ptr ring; ///< All shards know it.
+  protocol::ring_ptr ring; ///< The newest ring that all shards of this node have.
   std::unique_ptr<protocol::sync_planner> planner;
   std::shared_ptr<held_writes> held;
   std::map<node_id, std::vector<caf::actor>> replicas; ///< Those of this node and of linked peers.
@@ -67,7 +67,7 @@ struct sync_context {
     self->send(own_replicas().front(), kept_number{std::move(name), number});
   }
 
-  /// The bytes per second that background work may move now without slowing the clients of any node.
+  /// The bytes per second that background work may move now without delaying the clients of any node.
   uint64_t pace() const;
   /// Charges moved bytes to the budget. @returns how long to wait before moving more.
   std::chrono::nanoseconds book(size_t bytes);

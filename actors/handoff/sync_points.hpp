@@ -23,9 +23,9 @@ public:
 private:
   struct sync_point {
     std::optional<protocol::sync_planner::clocks> what;
-    /// Of each shard, since it was begun. The first may have been made before; the second tells of all that was there.
+    /// Counts each shard's reports. The first may predate the sync point, so only the second has all earlier writes.
     std::vector<uint8_t> reports;
-    caf::actor_clock::time_point asked; ///< When somebody last wanted to know about it.
+    caf::actor_clock::time_point asked; ///< When a client last asked about it.
   };
 
   nlohmann::json progress(uint64_t id, sync_point& point);

@@ -11,17 +11,17 @@ public:
   static constexpr protocol::tunable<size_t> notes_bytes_max{size_t{256} << 10, 200, 2000};
   static constexpr std::chrono::milliseconds hurry_interval{50};
 
-  /// What a state message says about the background work of this node.
+  /// This node's background work, as a sync_state reports it.
   struct activity {
     bool moves = false; ///< It moves data.
-    bool waits = false; ///< It has been waiting for a page for unusually long.
+    bool waits = false; ///< It has a stuck page or held writes, so old writes may still be applied.
   };
 
   explicit sync_rounds(sync_context& context) : ctx_(context) {}
   void start(protocol::known_directories directories);
 
   /// Begins a round. If one is in progress, the next follows it at once.
-  /// @param soon somebody waits for the result, so the disk is synced now and not at the next interval.
+  /// @param soon the result is urgent, so the disk is synced now and not at the next interval.
   void ask_for_reports(bool soon = true);
   /// Passes a report to the planner.
   void on_report(shard_report& report);
@@ -29,9 +29,9 @@ public:
   bool end_if_last();
   void next_if_wanted();
   bool is_in_progress() const { return reports_due_ > 0; }
-  /// Sends a peer what has changed, in messages that a slow link can carry. The last one has the times.
+  /// Sends a peer what has changed, in messages of about notes_bytes_max. The last one has the times.
   void tell(node_id node, const sync_context::peer& to, activity own, std::string absences);
-  /// Asks peers for an early round, for the sake of copies that wait for one.
+  /// Asks peers for an early round, if a vnode cannot become complete without their next report.
   void hurry_peers();
   void restart_numbers(node_id node) { sent_.erase(node); }
 
@@ -54,7 +54,7 @@ private:
   bool hurrying_ = false;
   uint64_t epoch_due_ = 0, epoch_told_ = 0;
   protocol::known_directories directories_;
-  protocol::known_directories directories_due_; // Those that are on disk when this round ends.
+  protocol::known_directories directories_due_; // The directories that will be on disk when this round ends.
 };
 
 } // namespace crema

@@ -19,16 +19,15 @@ struct sync_session;
 class sync_sessions {
 public:
   static constexpr size_t sessions_max = 8; ///< Catch-ups and refills at once, if their sources are near.
-  static constexpr protocol::tunable<size_t> refills_max{
-      6, 1, 3, protocol::limit_kind::overload}; ///< Many copies to be made must not keep whole vnodes from catching up.
+  /// Refills among these sessions. The rest is left to catch-ups, which a long queue of refills must not starve.
+  static constexpr protocol::tunable<size_t> refills_max{6, 1, 3, protocol::limit_kind::overload};
   static constexpr protocol::tunable<size_t> fill_tries_max{15, 1, 3};
   static constexpr std::chrono::seconds fill_retry_after{1};
-  /// Pages of catch-up are smaller than parts of a copy, since each of their keys is looked up: a quarter. Where
-  /// clients are hurt, they are as small as makes so many pages a second at the pace that is left: who asks meanwhile
-  /// waits less.
+  /// A catch-up page is a quarter of a refill page, because each of its keys is looked up. At a reduced pace, pages
+  /// shrink to keep `pages_per_s`, so that a client request waits less behind one.
   static constexpr uint32_t page_bytes_part = 4, pages_per_s = 256, page_bytes_least = 4 * 1024;
-  static constexpr std::chrono::seconds page_timeout_max{
-      600};                                           ///< A page is given up after this, whatever the peer says.
+  /// A page is given up after this, even if its source has answered no probe.
+  static constexpr std::chrono::seconds page_timeout_max{600};
   static constexpr std::chrono::seconds slow_for{60}; ///< How long a peer counts as slow after a long wait.
 
   sync_sessions(sync_context& context, sync_rounds& rounds) : ctx_(context), rounds_(rounds) {}
@@ -97,8 +96,8 @@ private:
   std::map<node_id, page_source> sources_;
   std::set<vnode_id> refilling_;
   std::set<vnode_id> resting_;              // These had a session in this round.
-  std::map<node_id, size_t> refilled_from_; // Refills that the log does not mention yet.
-  bool has_repaired_ = false;               // They have brought keys, and not for a change of the topology.
+  std::map<node_id, size_t> refilled_from_; // Finished refills that are not logged yet, by source.
+  bool has_repaired_ = false;               // Those refills have copied keys outside a topology change.
   uint64_t refills_seen_ = 0;               // refills_done_ at the last tick.
   uint64_t catch_ups_ = 0, refills_ = 0, refills_done_ = 0, sessions_failed_ = 0;
   uint64_t bytes_caught_up_ = 0, bytes_handed_over_ = 0, bytes_refilled_ = 0;

@@ -1,4 +1,4 @@
-// What anti-entropy says about vnodes that are not complete: to the node, and in the log.
+// Reports incomplete vnodes to the root actor and in the log, and gathers the statistics of anti-entropy.
 #pragma once
 
 #include "actors/handoff/sync_sessions.hpp"

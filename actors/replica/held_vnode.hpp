@@ -1,4 +1,4 @@
-// A vnode as its shard holds it: the protocol's part, and what is kept beside it.
+// A vnode as its shard holds it: the protocol::vnode, and the shard's bookkeeping for it.
 #pragma once
 
 #include "base/distinct_counter.hpp"
@@ -19,7 +19,7 @@ namespace crema {
 
 /// The tombstones, expired keys and causal dependencies of a vnode that wait for an absent member.
 struct overdue_entries {
-  storage::store::due_entry next{1, {}}; ///< The first that is not counted. Entries due at 0 wait for nobody.
+  storage::store::due_entry next{1, {}}; ///< The first uncounted entry. Entries due at 0 wait for no member.
   uint64_t bytes = 0;
   bool is_at_limit = false;
 
@@ -35,51 +35,52 @@ struct held_vnode {
   held_vnode(vnode_id i, protocol::vnode x) : id(i), node(std::move(x)) {}
 
   vnode_id id;
-  protocol::vnode node; // Under the id of the place in the store that holds it.
+  protocol::vnode node; // Its id() names which of the vnode's two places in the store has the data.
   protocol::vnode_role role = protocol::vnode_role::owner;
   protocol::vnode_state state = protocol::vnode_state::complete;
   uint64_t unsaved = 0;        // Dots since the clock was saved.
-  protocol::dot_clock trimmed; // What is no longer in the log.
-  /// Of a bucket with sessions: what all owners have, as far as was heard since the start.
+  protocol::dot_clock trimmed; // The dots that have left the log.
+  /// Causal buckets: the dots that all owners are known to have. It is not stored.
   protocol::dot_clock everywhere;
-  /// While it recovers from a crash: the writes that depend on none that the crash can have taken.
+  /// During recovery from a crash: the writes whose dependencies the crash cannot have lost.
   std::optional<protocol::dot_clock> self_contained;
   /// A crash of the machine may have taken acknowledged writes. The vnode recovers until it is complete, and is then in
   /// doubt about summaries until it has met all other owners.
   bool after_crash = false;
-  bool had_doubts = false;                  // From an earlier crash, when the last one happened.
-  bool changed = true;                      // Since the last report.
-  static constexpr uint32_t pasts_rest = 8; // A look at due entries sorts what has just been written.
+  bool had_doubts = false; // `after_crash` was still set when the last crash happened.
+  bool changed = true;     // Since the last report.
+  /// Settlements between two scans for causal dependencies (pasts). Each scan makes the store sort its recent writes.
+  static constexpr uint32_t pasts_rest = 8;
   bool has_due_entries = false;
-  uint32_t pasts_due = 0;                           // Values have pasts: looked at in so many settlements; 0: none has.
-  timestamp next_due = 0;                           // The first that was not due when last looked at; 0: none.
-  storage::store::due_entry emptied_until;          // The next due entry that tombstone_gc::empty_expired() looks at.
-  uint64_t log_bytes = 0;                           // About what has been logged since the start, and not trimmed.
-  uint64_t epoch = 0;                               // Of the record.
-  bool former = false;                              // Of the record.
-  uint64_t since_ms = 0;                            // Temporary: when it came to be, as far as this process knows.
-  uint64_t bytes = 0;                               // Temporary: about what it holds.
-  std::unique_ptr<protocol::distinct_counter> keys; // Temporary: how many different ones.
+  uint32_t pasts_due = 0;                  // Settlements until the next scan for pasts. 0: no value has a past.
+  timestamp next_due = 0;                  // The earliest entry that was not due at the last scan. 0: none.
+  storage::store::due_entry emptied_until; // The next due entry that tombstone_gc::empty_expired() looks at.
+  uint64_t log_bytes = 0;                  // The approximate size of the untrimmed log entries of this process.
+  uint64_t epoch = 0;                      // As in vnode_record.
+  bool former = false;                     // As in vnode_record.
+  uint64_t since_ms = 0;                   // Temporary: when it was created, or else when it was loaded.
+  uint64_t bytes = 0;                      // Temporary: its approximate size.
+  std::unique_ptr<protocol::distinct_counter> keys; // Temporary: counts its distinct keys.
 
-  bool copying = false;                  // The other place may hold a part of a copy,
-  std::optional<copy_progress> progress; // and is so far. Nothing: its parts are all there.
+  bool copying = false;                  // A refill runs, so the vnode's other place may hold a partial copy.
+  std::optional<copy_progress> progress; // The position of that refill. Nothing: all its pages are stored.
   bool copies_last_resort = false;       // As in refill_task.
   bool copy_is_pooled = false;           // Likewise.
   std::vector<node_id> joined_copies;    // The sources of its refills since the start, while it is damaged.
-  uint64_t remade = 0;                   // Of the record.
-  // Of who makes a copy of it: until that many reports its log stays, and what is stable waits.
+  uint64_t remade = 0;                   // As in vnode_record.
+  // A peer copies this vnode. Until the shard has made this many reports, dots to trim are kept in `trim_later`.
   uint64_t copied_until = 0;
   protocol::dot_clock trim_later;
   overdue_entries overdue;
   protocol::pruning_schedule pruning;
   std::optional<storage::store::due_entry> prunes_from; // Set during a pass of due_pruner.
-  bool may_have_garbage = true;                         // Among the rows of large convergent keys.
-  std::string swept_until;                              // The last of those that was erased.
+  bool may_have_garbage = true;                         // Large convergent keys may have left unused rows.
+  std::string swept_until;                              // The last such row that was erased.
   key_ranges lost;                                      // The points of the keys that damage has taken.
   protocol::key_remnants remnants;                      // The lost keys that still have sound slots.
   protocol::dot_clock forgotten;                        // Writes of lost keys that another copy has to bring.
-  protocol::vnode_state sound_state =
-      protocol::vnode_state::unsure; // While it is damaged: the state that it returns to.
+  /// While the vnode is damaged: the state that it returns to.
+  protocol::vnode_state sound_state = protocol::vnode_state::unsure;
 
   bool has_lost(std::string_view key) const {
     return !lost.empty() && lost.contains(protocol::point_of(protocol::key_tag, key));
@@ -102,7 +103,7 @@ struct held_vnode {
   }
 };
 
-/// Into the batch; notes what of it concerns the vnode as a whole.
+/// Writes a vnode's effects into the batch, and updates the sizes and flags of its held_vnode.
 class noting_sink final : public protocol::vnode_sink {
 public:
   /// @param newest the register that is merged wins over whatever the key holds.
@@ -111,7 +112,7 @@ public:
   void merge(vnode_id vnode, std::string_view key, std::string_view operand) override {
     at_.count_held(key, operand.size());
     if (newest_)
-      batch_.merge_known(vnode, key, operand, operand); // Who reads it need not look further.
+      batch_.merge_known(vnode, key, operand, operand); // A reader need not merge it with older values.
     else
       batch_.merge(vnode, key, operand);
   }

@@ -1,6 +1,6 @@
-// A register whose values are agreed: number after number (epoch after epoch) gets one value, and never another. One
-// decree of Paxos for each number (Lamport, "Paxos Made Simple", 2001, section 2.2); the voters are named by the value
-// before it. The invariants, and who may vote, are in docs/internals/membership.md, "Agreement".
+// A sequence of agreed values: each number (an epoch) gets exactly one value, by one instance of single-decree Paxos
+// (Lamport, "Paxos Made Simple", 2001, section 2.2). Each value names the voters, or acceptors, for the next number.
+// The invariants, and who may vote, are in docs/internals/membership.md, "Agreement".
 #pragma once
 
 #include "base/types.hpp"
@@ -15,44 +15,44 @@
 
 namespace crema::protocol {
 
-/// Orders attempts to have a number decided. No two attempts have the same.
+/// Orders the attempts to decide a number. No two attempts have the same ballot.
 struct ballot {
   uint64_t round = 0;    ///< 0: none.
-  replica_id source = 0; ///< Who attempts it.
+  replica_id source = 0; ///< The id of the proposer's data directory.
   friend bool operator==(const ballot& a, const ballot& b) { return a.round == b.round && a.source == b.source; }
   friend bool operator<(const ballot& a, const ballot& b) {
     return std::tie(a.round, a.source) < std::tie(b.round, b.source);
   }
 };
 
-/// What a voter must have on disk before it answers.
+/// The state that a voter must have on disk before it answers.
 struct vote {
-  uint64_t number = 0; ///< What it votes on: the number after the newest value that it knows.
-  ballot promised;     ///< It takes part in nothing below.
-  ballot accepted;     ///< Round 0: nothing yet.
-  std::string value;   ///< What it accepted.
+  uint64_t number = 0; ///< The number under vote: the one after the newest value that the voter knows.
+  ballot promised;     ///< The voter refuses lower ballots.
+  ballot accepted;     ///< The ballot of `value`. Round 0: nothing is accepted yet.
+  std::string value;   ///< The accepted value.
 };
 
 /// On the wire: append only.
 enum class vote_reply : uint8_t {
   yes,
-  outbid,  ///< It has promised more: `promised` says how much.
-  decided, ///< The number has a value, which it will tell.
-  unknown, ///< It does not know the value before yet.
-  // Said by `agreement` on its behalf; an attempt goes on without this voter.
-  not_voter,  ///< The value before does not name it, or names another data directory of its node.
-  not_sealed, ///< It may have forgotten what it promised.
-  invalid,    ///< The value must not follow the one before.
+  outbid,  ///< The voter has promised a higher ballot, which is in `promised`.
+  decided, ///< The number is already decided, and the voter will send its newest value.
+  unknown, ///< The voter does not know the previous value yet.
+  // These come from `agreement`, not from register_voter. An attempt goes on without this voter.
+  not_voter,  ///< The previous value does not name the node, or names another data directory of it.
+  not_sealed, ///< Too few voters have confirmed its data directory, so it may have forgotten a promise.
+  invalid,    ///< The value is not a valid successor of the previous one.
 };
 
 struct vote_answer {
   vote_reply what = vote_reply::unknown;
   ballot promised;
-  ballot accepted;   ///< Of a promise: the newest that it accepted,
-  std::string value; ///< and its value.
+  ballot accepted;   ///< The highest ballot that the voter has accepted.
+  std::string value; ///< The value of that ballot, in a promise only.
 };
 
-/// Votes on one number after the other. Whoever calls it persists `state()` before an answer leaves, if it changed.
+/// The acceptor, for one number after the other. The caller must persist a changed `state()` before it answers.
 class register_voter {
 public:
   register_voter() = default;
@@ -60,7 +60,7 @@ public:
 
   vote_answer on_prepare(uint64_t number, ballot attempt);
   vote_answer on_propose(uint64_t number, ballot attempt, const std::string& value);
-  /// The value of `number` is known, and with it who votes on the next.
+  /// Moves on to the next number, because the value of `number` is known.
   void on_decided(uint64_t number);
   const vote& state() const { return state_; }
 
@@ -70,19 +70,19 @@ private:
   vote state_;
 };
 
-/// One attempt to have a number decided, by one who may vote on it.
+/// The proposer's side of one ballot for one number.
 class register_attempt {
 public:
   /// @param voters as the value before `number` names them; distinct, not empty.
   /// @param id larger than any ballot that `id.source` ever used for this number, also before a restart.
-  /// @param wanted what the number is to get, if nothing else may have been chosen.
+  /// @param wanted the value to propose, unless a promise reports an accepted value.
   register_attempt(uint64_t number, ballot id, std::vector<node_id> voters, std::string wanted);
 
   enum class phase : uint8_t {
     preparing, ///< Ask all voters to promise.
     proposing, ///< Ask all voters to accept value().
     decided,   ///< value() is the value of the number, for ever.
-    lost,      ///< Another attempt is ahead (go on above outbid_by(), after a random while), or the number has a value.
+    lost,      ///< The number is decided, or a higher ballot exists: retry above outbid_by() after a random delay.
   };
   phase on_promise(node_id from, const vote_answer& answer);
   phase on_accepted(node_id from, const vote_answer& answer);
@@ -91,8 +91,8 @@ public:
   uint64_t number() const { return number_; }
   ballot id() const { return id_; }
   const std::string& value() const { return value_; }
-  uint64_t outbid_by() const { return outbid_by_; } ///< The round. 0: by none that is known.
-  /// Whom to ask (again).
+  uint64_t outbid_by() const { return outbid_by_; } ///< The highest competing round. 0: none is known.
+  /// The voters that have not said yes in this phase, and are to be asked again.
   std::vector<node_id> silent() const;
 
 private:
@@ -103,7 +103,7 @@ private:
   ballot id_;
   std::vector<node_id> voters_;
   std::string value_;
-  ballot value_of_; // The attempt that value_ is from, if it may have been chosen.
+  ballot value_of_; // The ballot in which a voter had accepted value_. Round 0: it is the wanted value.
   phase phase_ = phase::preparing;
   std::set<node_id> promised_, accepted_;
   uint64_t outbid_by_ = 0;

@@ -1,4 +1,4 @@
-// What a node has on disk of an agreement: the newest value, and what it promised about the next one.
+// The stored state of an agreement: the newest value, and the node's vote on the next one.
 #pragma once
 
 #include "protocol/agreement/agreed_register.hpp"
@@ -12,17 +12,17 @@ namespace crema::protocol {
 
 /// A longer value is refused everywhere.
 constexpr size_t agreed_value_bytes_max = size_t{4} << 20;
-/// Of numbers and rounds, so that they can be counted on without a look at where they end.
+/// The limit of numbers and rounds. Larger ones are refused, so increments cannot overflow.
 constexpr uint64_t agreement_number_max = uint64_t{1} << 62;
 
 struct agreement_record {
-  /// Of the value that a configuration file has: number 1.
+  /// The record of number 1, whose value comes from the configuration file.
   static agreement_record first(std::string value) { return {1, std::move(value), {2, {}, {}, {}}, 0}; }
 
   uint64_t number = 0;
   std::string value;
-  vote cast;          ///< On the number after it.
-  uint64_t round = 0; ///< Of the last attempt of this node at the number after it: no ballot is used twice.
+  vote cast;          ///< The vote on `number` + 1.
+  uint64_t round = 0; ///< This node's last round for `number` + 1, so that it uses no ballot twice.
 };
 
 /// Canonical: equal records have equal bytes.

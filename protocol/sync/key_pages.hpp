@@ -1,5 +1,5 @@
-// The keys of one partition, as several of its owners list them: what a listing can say at once, and what has to be
-// read first (docs/internals/eventual.md, "Listing keys").
+// Merges the key listings of several owners of one partition. Keys on which they agree are listed at once, and the
+// others need a quorum read first (docs/internals/eventual.md, "Listing keys").
 #pragma once
 
 #include <cstdint>
@@ -8,18 +8,18 @@
 
 namespace crema::protocol {
 
-/// What one owner holds behind some key, in key order.
+/// One owner's keys after the cursor, in key order.
 struct owners_page {
   struct entry {
     std::string key;
     uint64_t content = 0; ///< A hash of what a reader would get; 0: nothing.
   };
   std::vector<entry> entries;
-  std::string until; ///< So far the owner has looked,
-  bool end = false;  ///< unless it came to the end of the partition.
+  std::string until; ///< The last key that the owner examined, unless `end` is set.
+  bool end = false;  ///< The owner has reached the end of the partition.
 };
 
-/// As far as all of them have looked.
+/// The keys of the range that every owner has examined.
 struct joined_page {
   std::vector<std::string> there;  ///< All hold the same.
   std::vector<std::string> unsure; ///< They differ: a quorum read tells whether there is a value.

@@ -9,7 +9,7 @@
 
 namespace crema::protocol {
 
-/// By how much the limits on sessions are multiplied.
+/// The factor by which a distant source raises the limits on concurrent sessions.
 inline size_t distance_factor(const copy_window& window) {
   return static_cast<size_t>(std::clamp<int64_t>(window.round_trip() / std::chrono::milliseconds{10}, 1, 4));
 }
@@ -33,8 +33,8 @@ inline size_t page_size(const copy_window& window, const page_demand& x) {
   return std::clamp<size_t>(std::min(bytes, share), 1, x.bytes_max);
 }
 
-/// A refill that copies mostly what was written after its start may never reach the writers. Its pages then double with
-/// each sync interval and are not paced, as far as the link carries them.
+/// A refill that copies mostly writes made after its start may never catch up with the writers. Its pages then double
+/// with each sync interval and are not paced, as far as the link carries them.
 class refill_boost {
 public:
   void on_object(size_t bytes, bool is_new) { (is_new ? new_bytes_ : old_bytes_) += bytes; }

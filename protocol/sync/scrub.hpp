@@ -1,5 +1,5 @@
-// What owners compare in a scrub, and what is right where they differ (docs/internals/eventual.md, "Scrub"). Pure
-// functions of what was read: clocks tell what an owner ought to hold, this looks at what it does hold.
+// The hashes that owners compare in a scrub, and the correct state of a key on which they differ
+// (docs/internals/eventual.md, "Scrub"). Clocks say what an owner should hold; a scrub checks what it does hold.
 //
 // A range that differs is read twice. A difference is real if no owner's content changed between the readings, every
 // second clock covers all first clocks, and all dots of the key were in all first clocks. Otherwise the key is retried
@@ -23,15 +23,15 @@ namespace crema::protocol {
 
 /// Hashes of what a key holds, values included; 0: nothing.
 struct content_hashes {
-  uint64_t visible = 0; ///< Without tombstones: in health the same on all owners that know the same writes.
-  uint64_t held = 0;    ///< With them, but without what is only told to be replaced (`seen`), which clocks strip.
+  uint64_t visible = 0; ///< Without tombstones. Equal on all sound owners that have the same writes.
+  uint64_t held = 0;    ///< With tombstones, but without `seen`, which each owner strips by its own clock.
 };
 
-/// @param stored as in the store; bytes that do not decode are content as well, which nobody else has.
+/// @param stored the stored object. Bytes that do not decode are hashed as they are, and so differ from a sound copy.
 /// @param expires_ms values that expire at or before this count as deleted.
 content_hashes hash_content(conflict_rule rule, std::string_view stored, uint64_t expires_ms);
 
-/// Of the visible content of many keys, added in key order.
+/// A hash of the visible content of many keys, added in key order.
 class range_hash {
 public:
   void add(std::string_view key, uint64_t visible);
@@ -46,26 +46,26 @@ struct scrub_copy {
   uint64_t held_first = 0; ///< content_hashes::held at the first reading.
   std::string object;      ///< As stored, at the second reading; empty: nothing.
 };
-/// What the owner knew at the readings.
+/// An owner's clocks at the two readings.
 struct scrub_clocks {
   dot_clock first, second;
 };
 
 struct scrub_verdict {
   enum class kind : uint8_t {
-    same,   ///< No difference that anyone can see.
-    unsure, ///< One of them may not have heard of a write yet, or is just learning it, or who could decide is missing.
+    same,   ///< No reader could see a difference.
+    unsure, ///< A write may still be in flight, or an owner whose vote could decide was not read.
     differs,
   };
   kind what = kind::same;
-  std::string right;         ///< differs: what all are to hold; empty: nothing.
-  std::vector<size_t> wrong; ///< differs: who holds something else, never empty.
+  std::string right;         ///< differs: the correct object; empty: the key is absent.
+  std::vector<size_t> wrong; ///< differs: the indices of the owners that hold something else; never empty.
 };
 
 /// Judges keys of one vnode that were read twice at the same owners.
 class scrub_judge {
 public:
-  /// @param owners_count of the vnode (N), of which `clocks` may be fewer.
+  /// @param owners_count N. @param clocks one for each owner that was read, which may be fewer.
   scrub_judge(conflict_rule rule, size_t owners_count, std::vector<scrub_clocks> clocks, uint64_t expires_ms);
 
   /// @param copies in the order of the clocks.
@@ -86,11 +86,11 @@ private:
   bool all_asked_;
   uint64_t expires_ms_;
   dot_clock known_to_all_;   // At the first reading.
-  bool clocks_agree_ = true; // Everything that anyone knew at the first reading was known to all at the second.
+  bool clocks_agree_ = true; // Every second clock covers all first clocks.
 };
 
-/// What a key is to hold, as an owner with `clock` stores it, for what was found to be right. Its clock stays as it is.
-/// @returns nothing if the bytes are malformed or hold a dot that it does not know; empty: nothing is to be held.
+/// Converts the correct object into the form in which an owner with `clock` stores it. The clock does not change.
+/// @returns nothing if the object is malformed or has a dot that the clock lacks; empty if the key is to be erased.
 std::optional<std::string> restored(conflict_rule rule, const dot_clock& clock, std::string_view right);
 
 } // namespace crema::protocol

@@ -30,7 +30,7 @@ struct range_found {
   dot_clock clock{};
 };
 
-/// What one owner stores under the first of the keys to read.
+/// One owner's objects for a prefix of keys_to_read().
 struct stored_objects {
   std::vector<std::string> objects;
   dot_clock clock;
@@ -104,10 +104,10 @@ private:
   uint64_t hash_here_ = 0;
   size_t tries_ = 0, shortened_ = 0;
   range_outcome outcome_;
-  // Of a range in which the owners differ:
+  // Used only for a range in which the owners differ:
   std::vector<range_found> listed_;      // The first reading, by owner.
   std::vector<std::string> keys_;        // Differing keys that have not been read again yet.
-  std::set<std::string> unsure_, wrong_; // Among those that have.
+  std::set<std::string> unsure_, wrong_; // Keys that were read again, by verdict.
   std::vector<std::vector<repair>> due_; // For the keys that were just judged, by owner.
 };
 

@@ -1,5 +1,4 @@
-// When a vnode goes from one state to the next by what the ring says; sync_planner decides what follows from what other
-// owners say.
+// The changes of a vnode's state that follow from the ring. sync_planner decides those that follow from peers' reports.
 #pragma once
 
 #include "protocol/data/vnode_record.hpp"
@@ -11,18 +10,17 @@
 
 namespace crema::protocol {
 
-/// Is the vnode of a bucket that was created at run time certainly new? This data directory was there before the
-/// bucket, so if the vnode is not in it there never was one: nothing can have been lost (docs/internals/eventual.md,
-/// "New vnodes").
+/// True if the vnode is certainly new: its bucket was created at run time, after the ring had named this data
+/// directory, so no earlier copy can have been lost (docs/internals/eventual.md, "New vnodes").
 /// @pre the vnode is not in the directory, and never was. @param directory its id; 0: not known.
 bool begins_complete(const ring& ring, node_id self, uint64_t directory, const bucket& bucket, partition_id partition);
 
-/// The ring says that this node holds the vnode. @param epoch when the vnode became complete.
-/// @returns the state that it has as an owner from now on; nothing: it goes on as it is.
+/// @pre The ring makes this node an owner or next owner. @param epoch when the vnode became complete.
+/// @returns the vnode's new state as an owner, or nothing if its role and state stay.
 std::optional<vnode_state> state_of_owner(const ring& ring, node_id self, vnode_id vnode, vnode_role role,
                                           vnode_state state, uint64_t epoch);
 
-/// May the copy be read now? Not if its owners have changed since the planner said so, or it has been made anew.
+/// True if the task is still valid: the owners have not changed since it was planned, and no new refill has begun.
 bool opens(const ring& ring, const opening_task& task, vnode_role role, vnode_state state, const dot_clock& clock);
 
 /// True if every owner of the vnode is gone for good. Its next owners then begin with what they have.

@@ -4,9 +4,9 @@
 //   open ──all its members are down──▶ held ──one is up──▶ gathering ──the whole own zone has gathered──▶ open
 //                                        ▲───────all are down───┘
 //
-// A member is up while its rounds of anti-entropy arrive, even if its link is too slow for requests.
+// A member is up while its rounds of anti-entropy arrive, even if it is slow and requests leave it out.
 //
-// Invariant: a held write is in no clock and has not been acknowledged, like a message on a slow link. Applying or
+// Invariant: a held write is in no clock and has not been acknowledged, like a message still in transit. Applying or
 // discarding it is therefore always safe, and these rules only decide whether reads have to wait.
 #pragma once
 
@@ -39,7 +39,7 @@ public:
   /// @param asked for a peer that is down: a new number from sync_planner::ask().
   bool on_liveness(node_id peer, bool is_up, uint64_t asked = UINT64_MAX);
 
-  /// @param answers the last question of this node that the peer's round answers.
+  /// @param answers the newest number from sync_planner::ask() that the peer's round echoes.
   void on_round(node_id peer, uint64_t answers);
   void on_note(node_id peer, const site_note& note);
   /// Takes the clocks of a held member for this node's vnodes, as of `time`. @pre on_note() has that round's note.
@@ -76,7 +76,7 @@ private:
   node_id self_;
   ring_ptr ring_;
   std::map<node_id, site_note> peers_; // The peers that are up, with their last notes.
-  std::map<node_id, uint64_t> down_;   // The peers that requests leave out, with the question that was current then.
+  std::map<node_id, uint64_t> down_;   // The peers that requests leave out, with the ask() number of that moment.
   node_set remote_;
   std::set<std::string> held_zones_;
   site_note own_;

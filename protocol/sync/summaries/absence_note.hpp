@@ -14,8 +14,8 @@ struct absence_note {
   timestamp level = 0;     ///< The lowest owner_reports::level() of the sender's vnodes, while a member is vacated.
   node_set lacking;
   timestamp time = 0;
-  vnode_clocks everywhere; ///< All owners have these writes on disk,
-  vnode_clocks present;    ///< and all but `lacking` had these before their clocks reached `time`.
+  vnode_clocks everywhere; ///< All owners have these writes on disk.
+  vnode_clocks present;    ///< All owners but `lacking` had these writes before their clocks reached `time`.
   site_note site{};
 
   /// On the wire: the fields in this order, as varints and sized bytes. A note without content has no bytes.

@@ -1,4 +1,4 @@
-// Finds out from the clocks of anti-entropy who has which causal writes while a member is absent or vacated.
+// Derives from the clocks of anti-entropy which owners have which causal writes while a member is absent or vacated.
 #pragma once
 
 #include "protocol/sync/summaries/absence_note.hpp"
@@ -43,7 +43,7 @@ private:
   node_id self_;
   std::map<node_id, peer_facts> peers_;
   std::set<size_t> shards_in_doubt_;
-  timestamp newest_ = 0; // Of all reports, of shards and peers.
+  timestamp newest_ = 0; // The newest time in any report of a shard or a peer.
   owner_reports reports_;
   absence_note news_;
   std::map<vnode_id, uint64_t> told_; // The hashes of the clocks that were passed on last.
