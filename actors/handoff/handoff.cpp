@@ -30,12 +30,12 @@ struct handoff_state : sync_context {
   caf::actor ring_manager; // Null until it has published a ring.
   time_point ticked;
   foreground_load load;                           // Since the last round.
-  std::set<std::pair<vnode_id, uint64_t>> opened; // The vnodes that were to open, with the epoch.
+  std::set<std::pair<vnode_id, uint64_t>> opened; // The opening tasks that were sent, as vnode and epoch.
   std::set<vnode_id> begun_vnodes;                // Bootstrapped since the start.
   size_t begun_vnodes_logged = 0;
   protocol::restored_data all_restored;
   bool is_cut_off = false;     // As stored.
-  int rounds_until_stored = 0; // After so many ends of rounds, is_cut_off is on disk.
+  int rounds_until_stored = 0; // The rounds that must still end before is_cut_off is on disk.
 };
 using handoff_self = caf::stateful_actor<handoff_state>*;
 
@@ -90,11 +90,12 @@ void note_founding(handoff_self self) {
     self->state.keep(stored_number::founding, known);
 }
 
-/// @param newest that the copy may hold. An unclean end does not make it another one: then the first counts.
+/// Records a start from a backup. @param newest the newest time that the data may hold. If an earlier restore is on
+/// record, as after a crash of the restored node, its bound is kept.
 void note_restored(handoff_self self, protocol::restored_data before, timestamp newest) {
   auto& st = self->state;
   if (st.env->restored) {
-    // What is lost may have had times up to a reserve ahead; what is given from now on comes after that (shard.cpp).
+    // Lost writes may have times up to the clock's reserve ahead. New writes get later times (shard.cpp).
     before = {before.when != 0 ? before.newest : newest,
               std::max(newest, from_micros(st.env->wall_micros())) + from_micros(time_reserve_micros)};
     self->state.keep(stored_number::restored_newest, before.newest);
@@ -103,7 +104,7 @@ void note_restored(handoff_self self, protocol::restored_data before, timestamp 
   st.planner->set_own_restored(before);
 }
 
-/// It takes all members to find it, and stays true when one of them is down.
+/// Stores the interval that all members have lost. Finding it needs every member, but it stays true when one is down.
 protocol::restored_data note_all_restored(handoff_self self, const protocol::restored_data& found) {
   auto& known = self->state.all_restored;
   if (found.when > known.when) {
@@ -114,9 +115,9 @@ protocol::restored_data note_all_restored(handoff_self self, const protocol::res
   return known;
 }
 
-/// How long a write may be on its way and still be accepted: until its coordinator gives it up, which may have stood
-/// still until just before that is noticed, and then as long as what it sends is not late; and some time to find that
-/// out (docs/internals/eventual.md, "Lost writes").
+/// How long after its start a write can still be accepted: the coordinator's timeout, an unnoticed pause of that node,
+/// the age at which replicas refuse a message, and a margin for the reports (docs/internals/eventual.md, "Lost
+/// writes").
 std::chrono::nanoseconds lost_after(const config::cluster_config& config) {
   return std::max<std::chrono::nanoseconds>(protocol::sync_planner::lost_after_least,
                                             config.write_timeout + silence_max(config) + late_after(config) +
@@ -149,7 +150,7 @@ void act(handoff_self self) {
   for (const auto& bootstrap : plan.bootstraps)
     st.begun_vnodes.insert(bootstrap.vnode);
   std::map<size_t, openings> opened;
-  auto some_new = false; // A shard that knows a newer ring refuses, and would again and again.
+  auto some_new = false; // Only new tasks hurry a round: a shard with a newer ring refuses each repetition.
   for (auto& task : plan.openings) {
     some_new |= st.opened.emplace(task.vnode, task.epoch).second;
     opened[shard_of(task.vnode)].tasks.push_back(std::move(task));
@@ -182,7 +183,7 @@ void act(handoff_self self) {
     st.backlog.update(st.env->self, *st.ring, *st.planner);
 }
 
-/// Of what the shards have told, which is on disk.
+/// Tells the ring manager the progress of a topology change, as far as it is on disk.
 void tell_moves(handoff_self self) {
   auto& st = self->state;
   if (!st.ring_manager || st.rounds.epoch_told() != st.ring->epoch)
@@ -269,14 +270,14 @@ void on_state(handoff_self self, const sync_state& x) {
     st.backlog.on_round(x.from, x.answers, x.epoch);
     st.heard[x.from] = self->clock().now();
   }
-  // What a peer has and we lack is mostly under way to us; what is still lacking after the next report is not. Only
-  // who is new or back, or waits for others, has no time to lose.
+  // Most writes that a peer reports first are still in flight to this node, so they are fetched only after the next own
+  // report. The plan is made at once only if the peer is new or just back, or a vnode of this node is incomplete.
   if (x.full || self->clock().now() < p.just_back_until || st.planner->incomplete() > 0)
     act(self);
 }
 
-/// No write was sent to a peer while it was down, and perhaps none came from it. The two directions of a connection go
-/// on at different times, so what it has may be told a round later.
+/// A peer that was down has missed writes, and this node may have missed the peer's. The two directions of a connection
+/// recover at different times, so the peer's report may come a round later.
 void on_liveness(handoff_self self, const peer_liveness& x) {
   auto& st = self->state;
   auto found = st.peers.find(x.node);
@@ -288,7 +289,7 @@ void on_liveness(handoff_self self, const peer_liveness& x) {
   self->state.rounds.ask_for_reports();
 }
 
-/// What clients have felt since the last round decides how fast the background goes on.
+/// Adjusts the rate of background work to the latency of clients since the last round.
 void weigh_load(handoff_self self) {
   auto& st = self->state;
   auto working = moves(self) || std::any_of(st.peers.begin(), st.peers.end(),
@@ -310,10 +311,10 @@ void on_linked(handoff_self self, const peer_linked& x) {
   st.absences->on_liveness(x.node, true);
   st.backlog.on_up(x.node, st.planner->ask());
   tell(self, x.node, p);
-  self->state.rounds.ask_for_reports(); // What is newer than the last round.
+  self->state.rounds.ask_for_reports(); // The peer also needs the writes since the last round.
 }
 
-/// A process that stands still, or a page that is on its way for long, may bring what a gap is to be closed for.
+/// A paused process or a stuck page may still deliver a write that seems lost, so the wait for such writes restarts.
 void look_for_delays(handoff_self self) {
   auto& st = self->state;
   auto now = self->clock().now();

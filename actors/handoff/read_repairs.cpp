@@ -18,7 +18,7 @@ void read_repairs::finish(const job& done, const std::string& error, size_t byte
     ctx_.env->log->debug("read repair of {} from {} failed: {}", ctx_.env->name_of(done.what.stale),
                          ctx_.env->name_of(done.what.source), error);
   if (bytes > 0)
-    ctx_.book(bytes); // Somebody may wait for it: it goes at once, and what nobody waits for goes slower.
+    ctx_.book(bytes); // A client may wait for a repair, so it is not paced. Other transfers pay for it.
   --repairs_running_;
   run_next();
 }
@@ -34,7 +34,7 @@ void read_repairs::step(const job& j, node_id to, Request request, Next next) {
       .then([next](const Reply& reply) { next(reply); }, [this, j](const caf::error& e) { finish(j, text_of(e)); });
 }
 
-/// The newest time of its clock that is known here.
+/// The newest known time of the node's monotonic clock, for page_message::heard.
 int64_t read_repairs::heard_of(node_id node) {
   return node == ctx_.env->self ? ctx_.now().time_since_epoch().count() : ctx_.times[node];
 }
@@ -49,7 +49,7 @@ void read_repairs::run(const job& j) {
         auto asked = ctx_.now();
         step<page_message>(j, j.what.source, std::move(fetch), [this, j, asked](const page_message& page) {
           if (page.keys.empty())
-            return finish(j, {}); // It has learned them meanwhile.
+            return finish(j, {}); // The stale owner has got the writes meanwhile.
           if (ctx_.now() - asked > step_timeout)
             return finish(j, "an answer from before a standstill");
           auto sent = page;

@@ -11,7 +11,7 @@
 
 namespace crema {
 
-/// From now on the next one is due in the usual time.
+/// Stores the time of a finished scrub, and schedules the next one.
 void scrubber::note_scrubbed() {
   scrubbed_ms_ = ctx_.env->wall_ms();
   if (scrub_due_)
@@ -106,7 +106,7 @@ std::string scrubber::carry_out(const repair_order& order) {
     if (order.partition && *order.partition >= ctx_.ring->partitions())
       return fmt::format("there are partitions 0 to {}", ctx_.ring->partitions() - 1);
     if (job_.running && !job_.by_itself && job_.bucket == order.bucket && job_.partition == order.partition) {
-      resume(); // Whoever asks again sees it go on.
+      resume(); // Repeating the order continues the same scrub.
       return {};
     }
     if (job_.running && !job_.by_itself)
@@ -155,7 +155,7 @@ void scrubber::start(const handoff_memory& memory) {
   auto days = ctx_.env->config.sync.scrub_days;
   if (days == 0)
     return;
-  // Whatever the wall clock says now or said then: not later than if it had just been done.
+  // Even if the wall clock is or was wrong, the next scrub is at most one period away.
   std::chrono::milliseconds between = std::chrono::hours{24} * days;
   auto now_ms = ctx_.env->wall_ms();
   std::chrono::milliseconds ago{now_ms - std::min(now_ms, scrubbed_ms_.value_or(now_ms))};
@@ -172,7 +172,7 @@ void scrubber::begin_scrub_if_due() {
   if (!scrub_due_)
     return;
   if (!scrubbed_ms_ && now - begun_ > scrub_noted)
-    note_scrubbed(); // Nothing was there to be scrubbed.
+    note_scrubbed(); // A new data directory counts as scrubbed.
   if (now < *scrub_due_ || job_.running)
     return;
   const auto& members = ctx_.ring->members;

@@ -177,8 +177,8 @@ void scrubber::leave_out(const scrub_ptr& x, const std::map<size_t, std::string>
 void scrubber::ask_for_hashes(const scrub_ptr& x, step which) {
   auto& range = *x->comparison;
   if (which != step::hash_others) {
-    // What expires before the last reading counts as gone. The latest clock decides, because what has expired by it may
-    // have been removed, even if that clock has been set back since.
+    // Values that expire before the last reading count as deleted. The latest clock of any member decides, because
+    // values that have expired by it may have been removed, even if that clock has been set back since.
     auto margin = scrub_remains + between_readings(protocol::scrub_comparison::tries_max);
     x->expires_ms = std::max(ctx_.env->wall_ms(), ctx_.planner->latest_ms()) + static_cast<uint64_t>(margin.count());
   }

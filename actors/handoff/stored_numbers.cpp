@@ -53,7 +53,7 @@ handoff_memory load_handoff_memory(const storage::store& store, const protocol::
   memory.restored = {load(stored_number::restored_newest).value_or(0), load(stored_number::restored_when).value_or(0)};
   memory.all_restored = {load(stored_number::all_restored_newest).value_or(0),
                          load(stored_number::all_restored_when).value_or(0)};
-  for (size_t i = 0; auto bound = load(fmt::format("time/{}", i)); ++i) // Of each shard there was.
+  for (size_t i = 0; auto bound = load(fmt::format("time/{}", i)); ++i) // One bound for each shard that has existed.
     memory.newest = std::max(memory.newest, *bound);
   for (const auto& m : ring.members)
     if (auto met = load(stored_number::first_directory_of(m.id)))

@@ -45,7 +45,7 @@ void sync_points::note_report(size_t shard) {
       point.what = ctx_.planner->own_clocks();
     asks |= *least == 1 && *most == 1;
   }
-  if (asks) // One that was begun after the sync point, without waiting for the next round.
+  if (asks) // Starts a round after the sync point now, instead of at the next interval.
     rounds_.ask_for_reports();
 }
 

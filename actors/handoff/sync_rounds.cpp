@@ -32,7 +32,7 @@ bool sync_rounds::all_shards_reported() const {
 }
 
 void sync_rounds::on_report(shard_report& report) {
-  for (auto id : report.gone) // First: it may have come again since.
+  for (auto id : report.gone) // Removals come first, because a vnode may have been created again.
     ctx_.planner->remove_own(id);
   for (auto& [note, facts] : report.changed)
     ctx_.planner->set_own(std::move(note), facts);
@@ -56,7 +56,7 @@ bool sync_rounds::end_if_last() {
 
 void sync_rounds::next_if_wanted() {
   if (round_wanted_)
-    ask_for_reports(false); // It is still an early one if anybody has asked for that.
+    ask_for_reports(false); // The round is still urgent if any earlier request was.
 }
 
 void sync_rounds::send_state(node_id node, const sync_context::peer& to, activity own, sync_state message) {
@@ -96,7 +96,7 @@ void sync_rounds::tell(node_id node, const sync_context::peer& to, activity own,
     message.directories_met = std::move(news.directories->first);
   }
   auto earliest = std::min_element(shard_latest_.begin(), shard_latest_.end());
-  message.latest = *earliest; // 0 until every shard has reported: then it says nothing.
+  message.latest = *earliest; // 0, which peers ignore, until every shard has reported.
   message.wall_ms = ctx_.env->wall_ms();
   const auto& settled = ctx_.planner->settled_here();
   message.absences = std::move(absences);

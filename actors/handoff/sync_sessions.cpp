@@ -11,9 +11,9 @@ namespace crema {
 struct sync_session {
   vnode_id vnode;
   node_id from{};
-  uint64_t requests = 0; // So far.
-  bool waiting = false;  // For `from` to answer the last one,
-  bool stuck = false;    // for long.
+  uint64_t requests = 0; // Numbers the requests. An answer to an earlier one is ignored.
+  bool waiting = false;  // `from` has not answered the last request yet.
+  bool stuck = false;    // That answer is overdue (sync_context::page_timeout).
   protocol::page_demand demand;
   size_t asked_bytes = 0;
   std::optional<protocol::copy_window::page> in_flight;
@@ -23,10 +23,10 @@ struct sync_session {
   // Refill only:
   protocol::refill_boost boost;
   timestamp began = 0;
-  uint64_t epoch = 0; // At that time.
+  uint64_t epoch = 0; // The ring's epoch at `began`.
   copy_progress copy;
   bool filling = false; // The copy has been begun, and is not whole.
-  size_t tries = 0;     // Of this part.
+  size_t tries = 0;     // The retries of the present page.
 };
 
 void sync_sessions::finish(const session_ptr& s, const std::string& error) {
@@ -47,7 +47,7 @@ void sync_sessions::finish(const session_ptr& s, const std::string& error) {
   ctx_.soon([this] { start_sessions(); }); // There is room for the next one.
 }
 
-/// Who has the vnode no more by the newest epoch, or is gone, gives no copy of it, nor may ever be heard again.
+/// False if the source is gone or no longer holds the vnode. It then sends no more pages, and may never answer again.
 bool sync_sessions::may_still_give(const sync_session& s) {
   const auto* member = ctx_.ring->find(s.from);
   const auto* bucket = ctx_.ring->find_bucket(s.vnode.bucket);
@@ -55,7 +55,7 @@ bool sync_sessions::may_still_give(const sync_session& s) {
          ctx_.ring->holds(s.from, s.vnode.partition, *bucket);
 }
 
-/// A copy that is half made is worth some patience; anything else is begun again by the next plan.
+/// A refill in progress retries its page a few times. Any other session ends, and the next plan starts it again.
 void sync_sessions::give_up_or_wait(const session_ptr& s, const std::string& why) {
   if (!s->filling || s->tries >= fill_tries_max() || !may_still_give(*s))
     return finish(s, why);
@@ -65,13 +65,13 @@ void sync_sessions::give_up_or_wait(const session_ptr& s, const std::string& why
 }
 
 void sync_sessions::no_answer(const session_ptr& s, const std::string& why) {
-  ++s->requests; // Should it come after all.
+  ++s->requests; // A late answer is ignored.
   s->waiting = s->stuck = false;
   give_up_or_wait(s, why);
 }
 
-/// Has what `s` waits for been lost? Whoever answers this has answered that before, since pages and parts of copies are
-/// made one after the other. Where the vnode is copied from, it keeps the log from being trimmed as well.
+/// Probes whether the awaited page was lost. The source answers in order, so if the probe's answer comes first, the
+/// page will never come. The probe also keeps the source of a refill from trimming its log.
 void sync_sessions::ask_again(const session_ptr& s) {
   const auto* source = ctx_.replica_of(s->from, s->vnode.partition);
   if (source == nullptr)
@@ -93,8 +93,8 @@ void sync_sessions::ask_again(const session_ptr& s) {
             });
 }
 
-/// A key is sent whole, however large, and nothing else comes over the connection before the end of it. So it is waited
-/// for until something comes that was sent later. Others need not wait with it.
+/// Marks the session as stuck. A key is sent whole, however large, and blocks the connection until its end. So the page
+/// is awaited until a later probe is answered. Meanwhile the session does not count against the limits of others.
 void sync_sessions::wait_on(const session_ptr& s) {
   s->stuck = true;
   leave_window(*s);
@@ -102,7 +102,7 @@ void sync_sessions::wait_on(const session_ptr& s) {
   start_sessions();
 }
 
-/// One request of a session to a replica, here or there; nearly any error ends the session.
+/// Sends one request of a session to the local or the source's replica. Nearly any error ends the session.
 template <class Reply, class Request, class Next>
 void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next next) {
   const auto* target = ctx_.replica_of(to, s->vnode.partition);
@@ -132,7 +132,7 @@ void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next
           [this, s, to, number](const caf::error& e) {
             if (s->requests != number)
               return;
-            if (errc_of(e) == errc::ok && to == s->from) // It has not said anything: it is slow, or it is ending.
+            if (errc_of(e) == errc::ok && to == s->from) // Not a refusal: the source timed out, or is stopping.
               return no_answer(s, text_of(e));
             s->waiting = s->stuck = false;
             if (errc_of(e) == errc::behind)
@@ -190,13 +190,13 @@ void sync_sessions::leave_window(sync_session& s) {
     ctx_.soon([this, from = s.from] { ask_queued(from); });
 }
 
-/// Sessions may wait for what it lacks.
+/// True in a causal bucket, where client sessions may be waiting for the missing writes.
 bool sync_sessions::is_awaited(vnode_id vnode) {
   const auto* bucket = ctx_.ring->find_bucket(vnode.bucket);
   return bucket != nullptr && bucket->has_sessions();
 }
 
-/// @param clock what a page costs beside its keys: it goes with the request and comes back.
+/// @param clock travels with each request and answer, so a page should be larger than it.
 uint32_t sync_sessions::catch_up_bytes(const sync_session& s, const std::string& clock) {
   uint64_t most = ctx_.env->pages.bytes_max / page_bytes_part;
   const auto* bucket = ctx_.ring->find_bucket(s.vnode.bucket);
@@ -255,7 +255,7 @@ void sync_sessions::hold_page(const session_ptr& s, page_message page) {
   ctx_.pay(ctx_.budget.take_advance(bytes) ? 0 : bytes, [this, s] { fetch_page(s, s->asked.encode()); });
 }
 
-/// The copy is whole, or what comes next follows from the page that has just been stored.
+/// Fetches the page that follows the stored one, or ends the refill if that was the last.
 void sync_sessions::after_part(const session_ptr& s, const fill_page& page) {
   if (page.stage != fill_stage::rest || !page.done) {
     s->copy.advance(page);
@@ -265,7 +265,7 @@ void sync_sessions::after_part(const session_ptr& s, const fill_page& page) {
   s->filling = false;
   ++refills_done_;
   ctx_.planner->refilled(s->vnode);
-  rounds_.ask_for_reports(); // It waits for rounds of its peers from now on.
+  rounds_.ask_for_reports(); // The vnode now needs fresh reports from its peers to become complete.
   finish(s, {});
 }
 
@@ -302,13 +302,14 @@ void sync_sessions::begin_round() {
     s->boost.on_round(s->asked_bytes, source_of(s->from).window->is_congested());
 }
 
-/// Is it enough to ask `from` for one page at a time? All that is under way makes others wait.
+/// True if a page from this peer was recently stuck. It then gets one session at a time, as each page delays the
+/// others.
 bool sync_sessions::is_slow(node_id from) {
   auto peer = ctx_.peers.find(from);
   return peer != ctx_.peers.end() && peer->second.stuck && ctx_.now() - *peer->second.stuck < slow_for;
 }
 
-/// Does whoever wants something from `from` wait until others have theirs?
+/// True if a new session with this source must wait: one is stuck, or one runs and a page was recently stuck.
 bool sync_sessions::is_busy(node_id from) {
   const auto& sessions = sessions_;
   auto slow = is_slow(from);
@@ -345,7 +346,7 @@ void sync_sessions::start_refill(const protocol::refill_task& task) {
   s->began = from_micros(ctx_.env->wall_micros());
   s->epoch = ctx_.ring->epoch;
   refilling_.insert(task.vnode);
-  s->filling = task.behind; // If there is no answer: what the vnode needs in any case, the next one goes on with.
+  s->filling = task.behind; // On a failure, only an optional copy is abandoned. A needed one is resumed later.
   step<fill_begun>(s, ctx_.env->self, fill_begin{task}, [this, s](const fill_begun& begun) {
     s->filling = begun.progress.has_value();
     if (!s->filling)

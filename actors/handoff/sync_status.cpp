@@ -4,7 +4,7 @@
 
 namespace crema {
 
-/// Own vnodes that are not complete, as far as is known: until the shards have told what they have, none is.
+/// The number of owned vnodes that are not complete. Until every shard has reported, all of them count.
 size_t sync_status::incomplete() const {
   if (rounds_.all_shards_reported())
     return ctx_.planner->incomplete();

@@ -14,8 +14,8 @@ using attempt_result = agreement_outcome::result;
 
 constexpr uint64_t forced_ahead = uint64_t{1} << 20;
 
-/// Beyond what a majority that the operator cannot see may come to. Another value gets another number, so that two
-/// operators on two sides of a partition do not give one number two values.
+/// A number far beyond any that an unreachable majority can get to. It depends on the value, so that operators on both
+/// sides of a partition do not give one number two values.
 uint64_t number_forced(uint64_t number, const std::string& value) {
   return number + forced_ahead + XXH3_64bits(value.data(), value.size()) % forced_ahead;
 }
@@ -66,7 +66,7 @@ void agreement::on_tick(monotonic now, agreement_outbox& out) {
     else
       begin(now, out);
   } else if (!attempt_ && half_done()) {
-    // Not all who accepted it at the same time: they would outbid each other.
+    // The delay is random, or else all voters that accepted the value would outbid each other.
     if (!finish_at_)
       finish_at_ = now + options_.finish + random_below(options_.finish);
     if (now >= *finish_at_)
@@ -124,7 +124,7 @@ void agreement::on_asked(node_id from, const agreement_message& m, monotonic now
       next.cast = voter.state();
       if (!keep(std::move(next), out))
         return;
-      if (newly) // Who proposed it is alive, and gets its time.
+      if (newly) // The proposer is alive, and gets time to finish.
         finish_at_ = now + options_.finish + random_below(options_.finish);
     }
   }
@@ -148,7 +148,7 @@ std::optional<vote_reply> agreement::why_not_voting() const {
   return std::nullopt;
 }
 
-/// Any value but the first one must do that, each voter by its directory.
+/// True if the value names distinct voters, each with its directory. Every value but the first must do so.
 bool agreement::names_voters(const std::string& value) const {
   if (value.size() > agreed_value_bytes_max)
     return false;
@@ -163,8 +163,8 @@ bool agreement::valid(const std::string& value) const {
   return names_voters(value) && values_.valid_successor(state_.value, value);
 }
 
-/// Only what this returned true for may be told. If it failed, the disk may have the new record, of which nobody was
-/// told; or the old one, which is what this node goes on with.
+/// Persists the record. No message may depend on it unless this returns true. After a failure the node goes on with the
+/// old record. The disk may have the new one, which is safe because no peer has heard of it.
 bool agreement::keep(agreement_record next, agreement_outbox& out) {
   if (!out.persist(next))
     return false;
@@ -199,7 +199,7 @@ void agreement::tell(node_id peer, monotonic now, agreement_outbox& out) {
   send(peer, {kind::decided, number(), {}, value(), {}, 0}, out);
 }
 
-/// What a node says to itself takes the same way as all else, but not through the network.
+/// Messages to this node bypass the network. hear_myself() passes them to the usual handlers.
 void agreement::send(node_id to, agreement_message m, agreement_outbox& out) {
   if (to == self_)
     to_self_.push_back(std::move(m));

@@ -16,8 +16,8 @@ void agreement::propose(uint64_t request, std::string value, monotonic now, agre
     return out.attempt_ended(request, {attempt_result::busy, number() + 1, {}});
   if (!valid(value))
     return out.attempt_ended(request, {attempt_result::invalid, number() + 1, {}});
-  start(request, std::move(value), now,
-        out); // In place of an attempt to finish something: it takes over what it finds.
+  // This replaces an attempt to finish an abandoned proposal. The prepare phase finds that value again.
+  start(request, std::move(value), now, out);
   hear_myself(now, out);
 }
 
@@ -32,7 +32,7 @@ void agreement::start(std::optional<uint64_t> request, std::string value, monoto
   begin(now, out);
 }
 
-/// With a ballot of its own, which is on disk before anybody hears of it: after a restart it must not be used again.
+/// Starts a new ballot. It is stored before it is sent, so that it is not used again after a restart.
 void agreement::begin(monotonic now, agreement_outbox& out) {
   auto next = state_;
   next.round = std::max({state_.round, state_.cast.promised.round, attempt_->outbid_by}) + 1;
@@ -90,8 +90,8 @@ void agreement::on_answer(node_id from, const agreement_message& m, monotonic no
   }
 }
 
-/// Notes what was said. A yes counts if it is from the disk that the value before names, or if it names none, from the
-/// first one that says so in this attempt.
+/// Records a reply. A yes counts only if it comes from the data directory that the previous value names. If that names
+/// none, it must come from the directory of the voter's first yes in this ballot.
 bool agreement::counts(node_id from, const agreement_message& m) {
   const auto* named = find(from);
   auto what = m.answer.what;
@@ -99,7 +99,7 @@ bool agreement::counts(node_id from, const agreement_message& m) {
     return false;
   if (what == vote_reply::yes) {
     if (m.what == kind::promise && m.answer.accepted.round > 0 && !valid(m.answer.value))
-      return false; // No voter accepts that.
+      return false; // No correct voter can have accepted that value.
     auto expected = named->directory;
     if (expected == 0 && m.directory != 0)
       expected = attempt_->directories.try_emplace(from, m.directory).first->second;
@@ -107,7 +107,7 @@ bool agreement::counts(node_id from, const agreement_message& m) {
       what = vote_reply::not_voter;
   }
   auto& said = attempt_->said.try_emplace(from, what).first->second;
-  if (said != vote_reply::yes) // Which is counted, and stays so.
+  if (said != vote_reply::yes) // A yes has been counted, and is never taken back.
     said = what;
   return what == m.answer.what;
 }
@@ -122,7 +122,7 @@ void agreement::on_decided(const std::string& value, monotonic now, agreement_ou
     tell(x.node, now, out);
 }
 
-/// The more often, the longer: of several that outbid each other one must get through.
+/// The random delay grows exponentially, so that one of several competing proposers gets through.
 void agreement::back_off(monotonic now) {
   auto& x = *attempt_;
   x.outbid_by = std::max(x.outbid_by, x.running->outbid_by());
@@ -131,7 +131,7 @@ void agreement::back_off(monotonic now) {
   ++x.tries;
 }
 
-/// So many voters cannot do their part that the others are no majority. It ends at once, and says who.
+/// True if so many voters have refused to vote that the rest are no majority. The attempt then ends at once.
 bool agreement::hopeless() const {
   auto cannot = std::count_if(attempt_->said.begin(), attempt_->said.end(),
                               [](const auto& x) { return x.second >= vote_reply::not_voter; });

@@ -12,7 +12,7 @@ void write(byte_writer& out, const ballot& x) {
   out.u64(x.source);
 }
 
-/// Fails the reader unless it is none, or one that somebody can have used.
+/// Fails the reader unless the ballot is empty, or has a source and a round within the limit.
 ballot read_ballot(byte_reader& in) {
   ballot x{canonical_varint(in), 0};
   x.source = in.u64();

@@ -8,7 +8,7 @@ std::vector<dot_range> ranges_to_trim(const dot_clock& clock, const dot_clock& t
                                       const trim_limits& limits, uint64_t waiting_max) {
   auto result = stable.missing_from(trimmed);
   auto rests = stable == clock;
-  auto grows = [&](const dot_range& r) { // What is next to it is not stable yet, or not written.
+  auto grows = [&](const dot_range& r) { // An adjacent dot is not stable yet, or not written yet.
     return (r.first > 1 && !trimmed.contains({r.replica, r.first - 1})) || !trimmed.contains({r.replica, r.last + 1});
   };
   auto waiting = std::stable_partition(result.begin(), result.end(), [&](const dot_range& r) {

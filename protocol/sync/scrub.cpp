@@ -23,7 +23,7 @@ uint64_t hash_of(std::string_view bytes, uint64_t seed = 0) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
-/// Owners drop pasts each at its own pace.
+/// Leaves out the causal past, because owners drop it at different times.
 uint64_t hash_of_register(std::string_view stored, const lww_view& x) {
   return x.past.empty() ? hash_of(stored) : hash_of(without_past(stored));
 }
@@ -61,7 +61,7 @@ void range_hash::add(std::string_view key, uint64_t visible) {
     hash_ = hash_of(key, XXH3_64bits_withSeed(&visible, sizeof(visible), hash_));
 }
 
-/// What one owner holds, decoded.
+/// One owner's object, decoded.
 struct scrub_judge::reading {
   content_hashes hashes;
   bool damaged = false; // It does not decode.
@@ -126,9 +126,9 @@ bool scrub_judge::settled(const std::vector<scrub_copy>& copies, const std::vect
   return std::any_of(readings.begin(), readings.end(), [](const reading& r) { return !r.damaged; });
 }
 
-/// Of several forms of one write the one that most hold. If as many hold another, any will do, but all must agree; and
-/// nobody may be missing who could decide.
-/// @returns null if somebody is.
+/// Chooses among differing copies of one write the one that most owners hold. A tie is broken by the hash, so that
+/// every node chooses the same.
+/// @returns null if an owner that was not read could change the result.
 template <class Form, class HashOf>
 const Form* scrub_judge::most_common(const std::vector<const Form*>& forms, HashOf hash_of_form) const {
   std::map<uint64_t, size_t> votes;
@@ -166,7 +166,7 @@ std::optional<std::string> scrub_judge::right_siblings(const std::vector<reading
     for (const auto& s : r.siblings.siblings)
       forms[s.id].push_back(&s);
     result.past = join_pasts(result.past, r.siblings.past);
-    result.seen.join(r.siblings.seen); // True whatever became of the values, of those that stay as well.
+    result.seen.join(r.siblings.seen); // The dots of the siblings that stay are taken out below.
   }
   for (const auto& [id, all] : forms) {
     const auto* form = most_common(all, [](const sibling& s) {

@@ -5,22 +5,22 @@
 namespace crema::protocol {
 
 namespace {
-constexpr uint64_t requests_min = 10;  // Fewer say nothing about load.
-constexpr double slower = 1.5;         // Than this times what is usual: give way.
-constexpr double faster = 0.3;         // What is usual falls by so much of the difference to a sample without work,
-constexpr double faster_working = 0.1; // and to one with work: fewer of those are as quick.
-constexpr double rise = 1.1;           // It rises to a sample by at most this factor without work,
-constexpr double rise_working = 1.025; // and where going slow does not cure it: then it is not of our making.
-constexpr unsigned lag = 2;            // Calls until all nodes go at a new rate, and clients feel it.
+constexpr uint64_t requests_min = 10;  // Fewer requests say nothing about the load.
+constexpr double slower = 1.5;         // A latency above this multiple of the baseline halves the rate.
+constexpr double faster = 0.3;         // The baseline moves this part of the way to a lower sample.
+constexpr double faster_working = 0.1; // The same during background work, when such low samples are rarer.
+constexpr double rise = 1.1;           // A higher sample raises the baseline by at most this factor.
+constexpr double rise_working = 1.025; // The same during work at the minimum rate, which cannot be the cause.
+constexpr unsigned lag = 2;            // Calls until all nodes use a new rate, and clients feel it.
 } // namespace
 
 void sync_budget::on_foreground(std::chrono::microseconds tail, uint64_t requests, bool working) {
-  if (!working) { // What comes next begins low again.
+  if (!working) { // The next transfer starts at a low rate again.
     rate_ = std::min(rate_, std::max<uint64_t>(rate_max_ / first, 1));
     bearable_ = std::min(rate_max_, bearable_ + step());
     advance_ = rate_max_;
   }
-  if (requests < requests_min) // Nobody is there to be hurt.
+  if (requests < requests_min) // There are no clients to protect.
     return working ? grow() : void();
   auto micros = static_cast<double>(tail.count());
   if (quiet_micros_ == 0)

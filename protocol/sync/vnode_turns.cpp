@@ -16,8 +16,8 @@ std::optional<vnode_state> state_of_owner(const ring& ring, node_id self, vnode_
                                           vnode_state state, uint64_t epoch) {
   if (role == vnode_role::temporary)
     return vnode_state::unsure;
-  // A next owner is complete by what it has learned from owners that knew of this change, and of no earlier one
-  // (docs/internals/membership.md, rule R3).
+  // A next owner counts as complete only by what it has learned from owners that knew of the present change. A copy
+  // that was completed for an earlier change must meet them again (docs/internals/membership.md, rule R3).
   auto learned_before = state == vnode_state::complete && epoch < ring.since_of(vnode.partition) &&
                         !ring.owns(self, vnode.partition, *ring.find_bucket(vnode.bucket));
   return learned_before && !planted(bug::copy_kept) ? std::optional{vnode_state::catching_up} : std::nullopt;

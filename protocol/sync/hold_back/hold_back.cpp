@@ -127,7 +127,7 @@ dot_clock hold_back::with_deltas(vnode_id vnode, dot_clock clock) const {
 }
 
 /// A page can bring values that are newer than any report. Only a report that needs no further page shows that the
-/// deltas continue the pages without a gap. A peer that is too slow for requests sends no deltas, so its pages suffice.
+/// deltas continue the pages without a gap. A slow peer that requests leave out sends no deltas, so its pages suffice.
 void hold_back::compare(const clocks& applied) {
   auto is_level = [&](const auto& peer) {
     auto sends_deltas = down_.count(peer.first) == 0;
