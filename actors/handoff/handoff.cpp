@@ -47,7 +47,7 @@ bool moves(handoff_self self) {
 
 /// True if writes may still be applied that were sent long ago.
 bool has_delayed_writes(handoff_self self) {
-  return self->state.sessions.waits_for_long() || !self->state.held->empty();
+  return self->state.sessions.has_stuck_page() || !self->state.held->empty();
 }
 
 void tell(handoff_self self, node_id node, const sync_context::peer& to) {

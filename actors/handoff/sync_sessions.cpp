@@ -72,7 +72,7 @@ void sync_sessions::no_answer(const session_ptr& s, const std::string& why) {
 
 /// Probes whether the awaited page was lost. The source answers in order, so if the probe's answer comes first, the
 /// page will never come. The probe also keeps the source of a refill from trimming its log.
-void sync_sessions::ask_again(const session_ptr& s) {
+void sync_sessions::probe(const session_ptr& s) {
   const auto* source = ctx_.replica_of(s->from, s->vnode.partition);
   if (source == nullptr)
     return;
@@ -95,10 +95,10 @@ void sync_sessions::ask_again(const session_ptr& s) {
 
 /// Marks the session as stuck. A key is sent whole, however large, and blocks the connection until its end. So the page
 /// is awaited until a later probe is answered. Meanwhile the session does not count against the limits of others.
-void sync_sessions::wait_on(const session_ptr& s) {
+void sync_sessions::mark_stuck(const session_ptr& s) {
   s->stuck = true;
   leave_window(*s);
-  ask_again(s);
+  probe(s);
   start_sessions();
 }
 
@@ -113,7 +113,7 @@ void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next
   if (s->waiting) {
     ctx_.after(sync_context::page_timeout, [this, s, number] {
       if (s->requests == number && s->waiting)
-        wait_on(s);
+        mark_stuck(s);
     });
   }
   if constexpr (std::is_base_of_v<vnode_request<Request>, Request>)
@@ -304,17 +304,17 @@ void sync_sessions::begin_round() {
 
 /// True if a page from this peer was recently stuck. It then gets one session at a time, as each page delays the
 /// others.
-bool sync_sessions::is_slow(node_id from) {
+bool sync_sessions::was_stuck(node_id from) {
   auto peer = ctx_.peers.find(from);
-  return peer != ctx_.peers.end() && peer->second.stuck && ctx_.now() - *peer->second.stuck < slow_for;
+  return peer != ctx_.peers.end() && peer->second.stuck && ctx_.now() - *peer->second.stuck < stuck_remembered;
 }
 
 /// True if a new session with this source must wait: one is stuck, or one runs and a page was recently stuck.
 bool sync_sessions::is_busy(node_id from) {
   const auto& sessions = sessions_;
-  auto slow = is_slow(from);
+  auto one_at_a_time = was_stuck(from);
   return std::any_of(sessions.begin(), sessions.end(),
-                     [&](const auto& x) { return x.second->from == from && (slow || x.second->stuck); });
+                     [&](const auto& x) { return x.second->from == from && (one_at_a_time || x.second->stuck); });
 }
 
 /// Null: the vnode has a session, had one since the last round, or is taking the writes that were held back.
@@ -357,18 +357,18 @@ void sync_sessions::start_refill(const protocol::refill_task& task) {
   });
 }
 
-bool sync_sessions::waits_for_long() const {
+bool sync_sessions::has_stuck_page() const {
   return std::any_of(sessions_.begin(), sessions_.end(), [](const auto& x) { return x.second->stuck; });
 }
 
 void sync_sessions::probe_stuck() {
   for (const auto& [vnode, s] : sessions_)
     if (s->stuck)
-      ask_again(s);
+      probe(s);
   for (const auto& [node, source] : sources_)
     for (const auto& [s, ask] : source.queued)
       if (s->filling) // Its source must keep the log.
-        ask_again(s);
+        probe(s);
 }
 
 void sync_sessions::stop_waiting_for(node_id peer) {

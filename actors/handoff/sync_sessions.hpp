@@ -28,7 +28,7 @@ public:
   static constexpr uint32_t page_bytes_part = 4, pages_per_s = 256, page_bytes_least = 4 * 1024;
   /// A page is given up after this, even if its source has answered no probe.
   static constexpr std::chrono::seconds page_timeout_max{600};
-  static constexpr std::chrono::seconds slow_for{60}; ///< How long a peer counts as slow after a long wait.
+  static constexpr std::chrono::seconds stuck_remembered{60}; ///< How long a stuck page limits a source to one session.
 
   sync_sessions(sync_context& context, sync_rounds& rounds) : ctx_(context), rounds_(rounds) {}
 
@@ -47,8 +47,8 @@ public:
 
   bool running() const { return !sessions_.empty(); }
   bool refilling() const { return !refilling_.empty(); }
-  /// True if a page is taking unusually long.
-  bool waits_for_long() const;
+  /// A page is stuck if its source has not answered within sync_context::page_timeout.
+  bool has_stuck_page() const;
   void count(std::map<std::string, uint64_t>& counters) const;
 
 private:
@@ -69,8 +69,8 @@ private:
   bool may_still_give(const sync_session& s);
   void give_up_or_wait(const session_ptr& s, const std::string& why);
   void no_answer(const session_ptr& s, const std::string& why);
-  void ask_again(const session_ptr& s);
-  void wait_on(const session_ptr& s);
+  void probe(const session_ptr& s);
+  void mark_stuck(const session_ptr& s);
   template <class Reply, class Request, class Next>
   void step(const session_ptr& s, node_id to, Request request, Next next);
   bool is_awaited(vnode_id vnode);
@@ -81,7 +81,7 @@ private:
   void hold_page(const session_ptr& s, page_message page);
   void store_part(const session_ptr& s, const fill_page& page);
   void fetch_part(const session_ptr& s);
-  bool is_slow(node_id from);
+  bool was_stuck(node_id from);
   bool is_busy(node_id from);
   session_ptr open_session(vnode_id vnode, node_id from);
   void start_catch_up(const protocol::catch_up_task& task);

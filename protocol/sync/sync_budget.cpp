@@ -6,9 +6,9 @@ namespace crema::protocol {
 
 namespace {
 constexpr uint64_t requests_min = 10;  // Fewer requests say nothing about the load.
-constexpr double slower = 1.5;         // A latency above this multiple of the baseline halves the rate.
-constexpr double faster = 0.3;         // The baseline moves this part of the way to a lower sample.
-constexpr double faster_working = 0.1; // The same during background work, when such low samples are rarer.
+constexpr double tolerated = 1.5;      // A latency above this multiple of the baseline halves the rate.
+constexpr double fall = 0.3;           // The baseline moves this part of the way to a lower sample.
+constexpr double fall_working = 0.1;   // The same during background work, when such low samples are rarer.
 constexpr double rise = 1.1;           // A higher sample raises the baseline by at most this factor.
 constexpr double rise_working = 1.025; // The same during work at the minimum rate, which cannot be the cause.
 constexpr unsigned lag = 2;            // Calls until all nodes use a new rate, and clients feel it.
@@ -26,12 +26,12 @@ void sync_budget::on_foreground(std::chrono::microseconds tail, uint64_t request
   if (quiet_micros_ == 0)
     quiet_micros_ = micros;
   else if (micros < quiet_micros_)
-    quiet_micros_ += (micros - quiet_micros_) * (working ? faster_working : faster);
+    quiet_micros_ += (micros - quiet_micros_) * (working ? fall_working : fall);
   else if (!working || rate_ == step())
     quiet_micros_ = std::min(micros, quiet_micros_ * (working ? rise_working : rise));
   if (!working)
     return;
-  if (micros <= slower * quiet_micros_) {
+  if (micros <= tolerated * quiet_micros_) {
     grow();
   } else if (deaf_ == 0) {
     bearable_ = rate_ = std::max(step(), rate_ / 2);
