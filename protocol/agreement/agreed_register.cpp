@@ -27,11 +27,6 @@ vote_answer register_voter::on_propose(uint64_t number, ballot attempt, const st
   return {vote_reply::yes, attempt, attempt, {}};
 }
 
-void register_voter::on_decided(uint64_t number) {
-  if (number >= state_.number)
-    state_ = {number + 1, {}, {}, {}};
-}
-
 register_attempt::register_attempt(uint64_t number, ballot id, std::vector<node_id> voters, std::string wanted)
     : number_(number), id_(id), voters_(std::move(voters)), value_(std::move(wanted)) {}
 

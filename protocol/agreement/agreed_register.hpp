@@ -52,16 +52,13 @@ struct vote_answer {
   std::string value; ///< The value of that ballot, in a promise only.
 };
 
-/// The acceptor, for one number after the other. The caller must persist a changed `state()` before it answers.
+/// The acceptor for one number. The caller must persist a changed `state()` before it answers.
 class register_voter {
 public:
-  register_voter() = default;
   explicit register_voter(vote state) : state_(std::move(state)) {}
 
   vote_answer on_prepare(uint64_t number, ballot attempt);
   vote_answer on_propose(uint64_t number, ballot attempt, const std::string& value);
-  /// Moves on to the next number, because the value of `number` is known.
-  void on_decided(uint64_t number);
   const vote& state() const { return state_; }
 
 private:

@@ -12,13 +12,7 @@ namespace {
 using kind = agreement_message::kind;
 using attempt_result = agreement_outcome::result;
 
-constexpr uint64_t forced_ahead = uint64_t{1} << 20;
-
-/// A number far beyond any that an unreachable majority can get to. It depends on the value, so that operators on both
-/// sides of a partition do not give one number two values.
-uint64_t number_forced(uint64_t number, const std::string& value) {
-  return number + forced_ahead + XXH3_64bits(value.data(), value.size()) % forced_ahead;
-}
+constexpr uint64_t forced_ahead = uint64_t{1} << 20; // More numbers than an unreachable majority can decide.
 
 bool names_a_ballot(const ballot& x) { return x.round > 0 && x.round <= agreement_number_max && x.source != 0; }
 
@@ -82,7 +76,10 @@ void agreement::heard_number(node_id peer, uint64_t its_newest, monotonic now, a
     tell(peer, now, out);
 }
 
-uint64_t agreement::forced_number(const std::string& draft) const { return number_forced(state_.number, draft); }
+/// The hash keeps operators on both sides of a partition from giving one number two values.
+uint64_t agreement::forced_number(const std::string& draft) const {
+  return state_.number + forced_ahead + XXH3_64bits(draft.data(), draft.size()) % forced_ahead;
+}
 
 bool agreement::force(uint64_t number, const std::string& value, agreement_outbox& out) {
   return number >= state_.number + forced_ahead && number <= agreement_number_max && names_voters(value) &&

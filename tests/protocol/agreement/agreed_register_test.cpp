@@ -13,6 +13,8 @@ namespace {
 
 enum class left_out { nothing, disk, promise, accepted_value, own_ballot, voters_of_before };
 
+register_voter voter_on(uint64_t number) { return register_voter{{number, {}, {}, {}}}; }
+
 /// Up to seven nodes, each of which votes, attempts and may crash, on a network that loses, repeats and reorders. A
 /// value is the string of the voters on the next one, and a letter that tells it from others.
 class world {
@@ -21,7 +23,7 @@ public:
     for (auto& n : nodes_)
       n.values = {"abc:"};
     for (auto& n : nodes_)
-      n.voter.on_decided(0), n.disk = n.voter.state();
+      n.disk = n.voter.state();
   }
 
   void step() {
@@ -69,7 +71,7 @@ private:
   };
   struct node {
     std::vector<std::string> values; // By number, without gaps. On disk.
-    register_voter voter;
+    register_voter voter = voter_on(1);
     vote disk;
     std::optional<register_attempt> attempt;
     uint64_t round = 0; // Of the last attempt at this number.
@@ -142,10 +144,8 @@ private:
     n.round = 0;
     ++n.runs;
     n.voter = register_voter{n.disk};
-    if (without_ == left_out::disk) {
-      n.voter = register_voter{};
-      n.voter.on_decided(n.values.size() - 1);
-    }
+    if (without_ == left_out::disk)
+      n.voter = voter_on(n.values.size());
   }
 
   void gossip(size_t from, size_t to) {
@@ -159,7 +159,7 @@ private:
       return;
     n.values.push_back(value);
     n.round = 0;
-    n.voter.on_decided(number);
+    n.voter = voter_on(number + 1);
     n.disk = n.voter.state();
     if (n.attempt && n.attempt->number() <= number)
       n.attempt.reset();
@@ -266,8 +266,7 @@ TEST(AgreedRegister, AnAttemptThatIsOutbidEnds) {
 }
 
 TEST(AgreedRegister, AVoterKeepsItsPromises) {
-  register_voter x;
-  x.on_decided(0);
+  auto x = voter_on(1);
   EXPECT_EQ(x.on_prepare(2, {1, 1}).what, vote_reply::unknown);
   EXPECT_EQ(x.on_prepare(1, {3, 1}).what, vote_reply::yes);
   EXPECT_EQ(x.on_propose(1, {2, 9}, "v").what, vote_reply::outbid);
@@ -275,11 +274,9 @@ TEST(AgreedRegister, AVoterKeepsItsPromises) {
   auto again = register_voter{x.state()}.on_prepare(1, {4, 1});
   EXPECT_EQ(again.value, "w");
   EXPECT_EQ(again.accepted, (ballot{3, 2}));
-  x.on_decided(4);
+  x = voter_on(5);
   EXPECT_EQ(x.on_prepare(4, {9, 9}).what, vote_reply::decided);
   EXPECT_EQ(x.on_prepare(5, {1, 1}).what, vote_reply::yes) << "promises are about one number";
-  x.on_decided(3);
-  EXPECT_EQ(x.state().number, 5U);
 }
 
 } // namespace
