@@ -192,7 +192,7 @@ struct handoff_memory {
   protocol::known_directories directories;
   protocol::restored_data restored;     ///< The last restore of this data directory from an older copy.
   protocol::restored_data all_restored; ///< The last restore of the whole cluster.
-  uint64_t founding = 0;                ///< sync_planner::founding(), if it was ever known.
+  uint64_t founding = 0;                ///< protocol::founding_id(), if it was ever known.
   timestamp newest = 0;                 ///< An upper bound on the timestamps of stored writes.
   std::string error;                    ///< Empty unless a read failed.
 };

@@ -39,7 +39,7 @@ struct stats {
   std::shared_ptr<const protocol::cluster_sizes> sizes{}; ///< Ring manager only.
   std::map<node_id, std::string> vacating{};              ///< Ring manager only: protocol::vacating_outlook::notes.
   std::map<node_id, std::chrono::nanoseconds> lags{};     ///< Handoff only.
-  std::map<vnode_id, std::set<node_id>> incomplete{};     ///< Handoff only: sync_planner::incomplete_owners().
+  std::map<vnode_id, std::set<node_id>> incomplete{};     ///< Handoff only: protocol::incomplete_owners().
   /// Coordinators only: the oldest requests whose primary has said what they wait for.
   struct waiting_request {
     vnode_id where;

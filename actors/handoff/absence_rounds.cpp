@@ -23,7 +23,7 @@ void absence_rounds::on_state(const sync_state& x) {
   if (!note)
     return ctx_.env->log->error("{} sent a note on absent members that does not decode", ctx_.env->name_of(x.from));
   auto& table = ctx_.env->shared.write().settled;
-  if (survey_.on_peer(*ctx_.ring, *ctx_.planner, {x.from, x.epoch, x.latest, x.answers != 0, !x.notes.empty()}, *note))
+  if (survey_.on_peer(ctx_.mirror(), {x.from, x.epoch, x.latest, x.answers != 0, !x.notes.empty()}, *note))
     table.set_reports(survey_.reports());
   if (note->epoch == ctx_.ring->epoch)
     table.note_absence(*note);
@@ -41,7 +41,7 @@ std::string absence_rounds::note_for(node_id peer) const {
 void absence_rounds::end_round() {
   if (!has_causal_bucket())
     return;
-  auto found = survey_.survey(*ctx_.ring, *ctx_.planner);
+  auto found = survey_.survey(ctx_.mirror());
   publish();
   ctx_.env->shared.write().settled.note_absence(found);
 }

@@ -59,7 +59,8 @@ void tell(handoff_self self, node_id node, const sync_context::peer& to) {
 void note_cut(handoff_self self) {
   auto& st = self->state;
   auto is_cut_off = st.held->rules().is_cut_off().value_or(st.is_cut_off);
-  if (is_cut_off == st.is_cut_off || (is_cut_off && (!st.rounds.all_shards_reported() || st.planner->recovers())))
+  if (is_cut_off == st.is_cut_off ||
+      (is_cut_off && (!st.rounds.all_shards_reported() || recovers_from_crash(st.mirror()))))
     return;
   st.is_cut_off = is_cut_off;
   st.rounds_until_stored = st.rounds.is_in_progress() ? 2 : 1;
@@ -85,7 +86,7 @@ void note_founding(handoff_self self) {
   auto& known = self->state.env->shared.write().founding;
   if (known != 0)
     return;
-  known = self->state.planner->founding();
+  known = founding_id(self->state.mirror());
   if (known != 0)
     self->state.keep(stored_number::founding, known);
 }
@@ -176,11 +177,10 @@ void act(handoff_self self) {
     self->send(mine[shard], drop_temporary{std::move(task)});
   }
   st.sessions.start(plan.refills, plan.catch_ups);
-  if (st.planner->copies_wait())
-    st.rounds.hurry_peers();
+  st.rounds.hurry_peers();
   st.status.tell_incomplete();
   if (st.rounds.all_shards_reported())
-    st.backlog.update(st.env->self, *st.ring, *st.planner);
+    st.backlog.update(st.mirror());
 }
 
 /// Tells the ring manager the progress of a topology change, as far as it is on disk.
@@ -190,9 +190,9 @@ void tell_moves(handoff_self self) {
     return;
   auto moving = st.planner->moving();
   self->send(st.ring_manager, move_progress{{st.rounds.epoch_told(), moving.to_get, moving.got, moving.former},
-                                            st.planner->bound_by(),
-                                            st.planner->directories(),
-                                            st.planner->first_met()});
+                                            bound_by(st.mirror()),
+                                            present_directories(st.mirror()),
+                                            st.mirror().directories.first});
 }
 
 void on_report(handoff_self self, shard_report& report) {
@@ -272,7 +272,7 @@ void on_state(handoff_self self, const sync_state& x) {
   }
   // Most writes that a peer reports first are still in flight to this node, so they are fetched only after the next own
   // report. The plan is made at once only if the peer is new or just back, or a vnode of this node is incomplete.
-  if (x.full || self->clock().now() < p.just_back_until || st.planner->incomplete() > 0)
+  if (x.full || self->clock().now() < p.just_back_until || incomplete_vnodes(st.mirror()) > 0)
     act(self);
 }
 
@@ -414,14 +414,14 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
       [self](stats_request) {
         const auto& s = self->state;
         auto all = s.status.statistics();
-        all.backlog = s.backlog.report(s.env->self, *s.planner);
+        all.backlog = s.backlog.report(s.mirror());
         s.repairs.count(all.counters);
         s.sessions.count(all.counters);
         s.scrubs.count(all.counters);
         return all;
       },
       [self](const vnode_query& x) {
-        vnode_standings result{self->state.planner->standings(x.vnode), {}};
+        vnode_standings result{standings(self->state.mirror(), x.vnode), {}};
         for (const auto& [node, heard] : self->state.heard)
           result.told[node] = std::chrono::duration_cast<std::chrono::milliseconds>(self->clock().now() - heard);
         return result;

@@ -26,8 +26,8 @@ void held_writes::on_state(const sync_state& x, const protocol::site_note& note)
   rules_.on_note(x.from, note);
   if (rules_.holds(x.from) && x.answers != 0) {
     protocol::hold_back::clocks theirs;
-    for (auto vnode : ctx_.planner->owned())
-      if (const auto* copy = ctx_.planner->mirrored(x.from, vnode); copy != nullptr && copy->gives() && concerns(vnode))
+    for (auto vnode : owned_vnodes(ctx_.mirror()))
+      if (const auto* copy = ctx_.mirror().mirrored(x.from, vnode); copy != nullptr && copy->gives() && concerns(vnode))
         theirs.emplace(vnode, copy->clock);
     rules_.on_report(x.from, x.latest, std::move(theirs));
   }
@@ -36,7 +36,7 @@ void held_writes::on_state(const sync_state& x, const protocol::site_note& note)
 
 void held_writes::review() {
   if (rules_.is_gathering())
-    rules_.compare(ctx_.planner->own_clocks());
+    rules_.compare(own_clocks(ctx_.mirror()));
   decide();
 }
 

@@ -57,8 +57,8 @@ void scrubber::begin_scrub(const repair_order& order, bool by_itself, bool only_
         vnode.partition == order.partition.value_or(vnode.partition))
       job_.due.push_back(vnode);
   };
-  for (auto vnode : ctx_.planner->owned())
-    if (auto owners = ctx_.planner->complete_owners(vnode);
+  for (auto vnode : owned_vnodes(ctx_.mirror()))
+    if (auto owners = complete_owners(ctx_.mirror(), vnode);
         !only_primaries && !owners.empty() && owners.front() == ctx_.env->self)
       add(vnode);
   for (const auto& [vnode, roles] : ctx_.ring->roles)
@@ -177,8 +177,8 @@ void scrubber::begin_scrub_if_due() {
     return;
   const auto& members = ctx_.ring->members;
   auto all_there =
-      ctx_.planner->incomplete() == 0 && std::all_of(members.begin(), members.end(), [this](const auto& m) {
-        return m.id == ctx_.env->self || m.is_vacated() || ctx_.planner->is_linked(m.id);
+      incomplete_vnodes(ctx_.mirror()) == 0 && std::all_of(members.begin(), members.end(), [this](const auto& m) {
+        return m.id == ctx_.env->self || m.is_vacated() || ctx_.mirror().is_linked(m.id);
       });
   if (all_there || now - *scrub_due_ > scrub_postponed)
     begin_scrub({}, true, false);

@@ -73,9 +73,9 @@ void scrubber::next_vnode() {
     return finish_vnode(x);
   if (bucket->has_primaries())
     return compare_at_primary(x, {}, 0);
-  auto owners = ctx_.planner->complete_owners(x->vnode);
+  auto owners = complete_owners(ctx_.mirror(), x->vnode);
   auto here = std::find(owners.begin(), owners.end(), ctx_.env->self);
-  x->partial = owners.size() < ctx_.planner->owners_of(x->vnode).size();
+  x->partial = owners.size() < ctx_.mirror().owners_of(x->vnode).size();
   if (here == owners.end() || owners.size() == 1)
     return finish_vnode(x);
   std::rotate(owners.begin(), here, here + 1);
@@ -180,7 +180,7 @@ void scrubber::ask_for_hashes(const scrub_ptr& x, step which) {
     // Values that expire before the last reading count as deleted. The latest clock of any member decides, because
     // values that have expired by it may have been removed, even if that clock has been set back since.
     auto margin = scrub_remains + between_readings(protocol::scrub_comparison::tries_max);
-    x->expires_ms = std::max(ctx_.env->wall_ms(), ctx_.planner->latest_ms()) + static_cast<uint64_t>(margin.count());
+    x->expires_ms = std::max(ctx_.env->wall_ms(), ctx_.mirror().latest_ms) + static_cast<uint64_t>(margin.count());
   }
   scrub_request request;
   request.after = range.after();
@@ -224,7 +224,7 @@ void scrubber::ask_for_objects(const scrub_ptr& x) {
           found.push_back({std::move(one.objects), *protocol::dot_clock::decode(one.clock)});
         ctx_.pay(bytes, [this, x, found = std::move(found)]() mutable {
           if (is_current(x)) // A pause does not hold this back, because the objects would be too old afterwards.
-            perform(x, x->comparison->on_objects(std::move(found), ctx_.planner->owners_of(x->vnode).size(),
+            perform(x, x->comparison->on_objects(std::move(found), ctx_.mirror().owners_of(x->vnode).size(),
                                                  x->expires_ms));
         });
       });

@@ -3,8 +3,8 @@
 
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 #include "protocol/sync/sync_budget.hpp"
-#include "protocol/sync/sync_planner.hpp"
 
 #include <functional>
 #include <map>
@@ -48,6 +48,7 @@ struct sync_context {
   protocol::sync_budget budget{uint64_t{1} << 20};
   std::optional<time_point> moved; ///< When this node last moved data in the background.
 
+  const protocol::sync_mirror& mirror() const { return planner->mirror(); }
   time_point now() const { return self->clock().now(); }
   /// True if it was within the last few rounds. The rounds of different nodes begin at different times.
   bool is_recent(std::optional<time_point> when) const;

@@ -10,10 +10,10 @@ nlohmann::json sync_points::progress(uint64_t id, sync_point& point) {
   point.asked = ctx_.now();
   auto waiting_for = nlohmann::json::array();
   if (point.what)
-    for (const auto& [node, writes] : ctx_.planner->lacking(*point.what))
+    for (const auto& [node, writes] : lacking(ctx_.mirror(), *point.what))
       waiting_for.push_back({{"node", ctx_.env->name_of(node)},
                              {"writes", writes},
-                             {"linked", node == ctx_.env->self || ctx_.planner->is_linked(node)}});
+                             {"linked", node == ctx_.env->self || ctx_.mirror().is_linked(node)}});
   return {{"id", id}, {"reached", point.what && waiting_for.empty()}, {"waiting_for", waiting_for}};
 }
 
@@ -42,7 +42,7 @@ void sync_points::note_report(size_t shard) {
     point.reports[shard] = static_cast<uint8_t>(std::min(point.reports[shard] + 1, 2));
     auto [least, most] = std::minmax_element(point.reports.begin(), point.reports.end());
     if (*least == 2)
-      point.what = ctx_.planner->own_clocks();
+      point.what = own_clocks(ctx_.mirror());
     asks |= *least == 1 && *most == 1;
   }
   if (asks) // Starts a round after the sync point now, instead of at the next interval.

@@ -22,7 +22,7 @@ public:
 
 private:
   struct sync_point {
-    std::optional<protocol::sync_planner::clocks> what;
+    std::optional<protocol::clocks_by_vnode> what;
     /// Counts each shard's reports. The first may predate the sync point, so only the second has all earlier writes.
     std::vector<uint8_t> reports;
     caf::actor_clock::time_point asked; ///< When a client last asked about it.

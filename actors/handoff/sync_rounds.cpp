@@ -125,12 +125,13 @@ void sync_rounds::ask_for_reports(bool soon) {
   auto newest =
       std::max(*std::max_element(shard_latest_.begin(), shard_latest_.end()), ctx_.env->shared->settled.summary_time());
   for (const auto& replica : mine)
-    ctx_.self->send(replica, report_request{newest, ctx_.planner->newest_peer_time(), round_hurries_, false,
-                                            ctx_.planner->absent_members()});
+    ctx_.self->send(replica, report_request{newest, newest_peer_time(ctx_.mirror()), round_hurries_, false,
+                                            absent_members(ctx_.mirror())});
 }
 
 void sync_rounds::hurry_peers() {
-  if (hurrying_)
+  auto is_awaited = [this](const auto& p) { return ctx_.planner->waits_for_round_of(p.first); };
+  if (hurrying_ || std::none_of(ctx_.peers.begin(), ctx_.peers.end(), is_awaited))
     return;
   hurrying_ = true;
   ctx_.after(hurry_interval, [this] {

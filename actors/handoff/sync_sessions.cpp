@@ -50,9 +50,7 @@ void sync_sessions::finish(const session_ptr& s, const std::string& error) {
 /// False if the source is gone or no longer holds the vnode. It then sends no more pages, and may never answer again.
 bool sync_sessions::may_still_give(const sync_session& s) {
   const auto* member = ctx_.ring->find(s.from);
-  const auto* bucket = ctx_.ring->find_bucket(s.vnode.bucket);
-  return member != nullptr && member->state != protocol::member_state::gone && bucket != nullptr &&
-         ctx_.ring->holds(s.from, s.vnode.partition, *bucket);
+  return member != nullptr && member->state != protocol::member_state::gone && ctx_.mirror().holds(s.from, s.vnode);
 }
 
 /// A refill in progress retries its page a few times. Any other session ends, and the next plan starts it again.
@@ -190,12 +188,6 @@ void sync_sessions::leave_window(sync_session& s) {
     ctx_.soon([this, from = s.from] { ask_queued(from); });
 }
 
-/// True in a causal bucket, where client sessions may be waiting for the missing writes.
-bool sync_sessions::is_awaited(vnode_id vnode) {
-  const auto* bucket = ctx_.ring->find_bucket(vnode.bucket);
-  return bucket != nullptr && bucket->has_sessions();
-}
-
 /// @param clock travels with each request and answer, so a page should be larger than it.
 uint32_t sync_sessions::catch_up_bytes(const sync_session& s, const std::string& clock) {
   uint64_t most = ctx_.env->pages.bytes_max / page_bytes_part;
@@ -218,7 +210,7 @@ void sync_sessions::fetch_page(const session_ptr& s, const std::string& clock) {
     s->asked = ctx_.held->rules().with_pages(s->vnode, *mine);
     mine = ctx_.held->rules().with_deltas(s->vnode, s->asked);
   }
-  if (!ctx_.planner->has_news_for(s->from, s->vnode, *mine))
+  if (!ctx_.mirror().has_news_for(s->from, s->vnode, *mine))
     return finish(s, {});
   ask_in_turn(s, catch_up_bytes(*s, clock), [this, s](uint32_t bytes_max) {
     auto request = page_request{}.about(ctx_.ring->epoch, s->vnode);
@@ -233,7 +225,7 @@ void sync_sessions::store_page(const session_ptr& s, page_message page) {
   confirm_page(*s, bytes);
   if (page.keys.empty())
     return finish(s, {}); // The announced writes have arrived meanwhile.
-  const auto* source = ctx_.planner->mirrored(s->from, s->vnode);
+  const auto* source = ctx_.mirror().mirrored(s->from, s->vnode);
   auto stood_in = source != nullptr && source->role == protocol::vnode_role::temporary;
   (stood_in ? bytes_handed_over_ : bytes_caught_up_) += bytes;
   if (s->held_in || ctx_.held->holds(s->vnode, s->from))
@@ -242,7 +234,7 @@ void sync_sessions::store_page(const session_ptr& s, page_message page) {
   step<page_applied>(s, ctx_.env->self, std::move(page), [this, s, bytes](const page_applied& applied) {
     if (applied.dots_new == 0)
       return finish(s, {}); // They have come another way meanwhile.
-    auto at_once = is_awaited(s->vnode) && ctx_.budget.take_advance(bytes);
+    auto at_once = ctx_.mirror().is_causal(s->vnode) && ctx_.budget.take_advance(bytes); // Clients may be waiting.
     ctx_.pay(at_once ? 0 : bytes, [this, s, clock = applied.clock] { fetch_page(s, clock); });
   });
 }
@@ -338,7 +330,7 @@ void sync_sessions::start_catch_up(const protocol::catch_up_task& task) {
 }
 
 void sync_sessions::start_refill(const protocol::refill_task& task) {
-  const auto* source = ctx_.planner->mirrored(task.from, task.vnode);
+  const auto* source = ctx_.mirror().mirrored(task.from, task.vnode);
   auto s = source != nullptr ? open_session(task.vnode, task.from) : nullptr;
   if (!s)
     return;
@@ -430,7 +422,7 @@ void sync_sessions::start(const std::vector<protocol::refill_task>& refills,
 
 void sync_sessions::log_progress() const {
   ctx_.env->log->info("{} vnodes are not complete yet; {} are being copied; {} have been since the start, {} MB",
-                      ctx_.planner->incomplete(), refilling_.size(), refills_done_, bytes_refilled_ >> 20);
+                      incomplete_vnodes(ctx_.mirror()), refilling_.size(), refills_done_, bytes_refilled_ >> 20);
 }
 
 void sync_sessions::count(std::map<std::string, uint64_t>& counters) const {

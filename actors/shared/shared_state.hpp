@@ -89,7 +89,7 @@ struct shared_state {
   /// Writers: handoff, replicas, coordinators. Readers: the writers, the gateway.
   /// Causal requests prune their sessions with it. A message would add a round trip to each request.
   settled_table settled;
-  /// sync_planner::founding(); 0 until it is known.
+  /// protocol::founding_id(); 0 until it is known.
   /// Writer: handoff, once. Readers: the gateway, the root.
   /// The gateway needs it for each session token that it issues or checks.
   std::atomic<uint64_t> founding{0};

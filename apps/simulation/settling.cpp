@@ -4,7 +4,7 @@
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/checkers/time_watch.hpp"
 #include "protocol/link/disk_pace.hpp"
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -122,7 +122,7 @@ struct held_sources {
 /// Handoff -> node: how many vnodes of this node are not complete.
 struct vnodes_incomplete {
   size_t count = 0;
-  size_t beginning = 0; ///< Of these no owner is complete, and they are about to be (sync_planner::beginning).
+  size_t beginning = 0; ///< Of these no owner is complete, and they are about to be (protocol::about_to_bootstrap).
 };
 
 } // namespace crema

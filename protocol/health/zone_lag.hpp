@@ -21,7 +21,7 @@ public:
   using time = std::chrono::nanoseconds; ///< Monotonic.
 
   void on_ring(const ring& known, time now);
-  /// @param lags from sync_planner::lags().
+  /// @param lags from lag_tracker::by_owner().
   std::map<std::string, zone_standing> by_zone(const ring& known, const std::set<node_id>& up,
                                                const std::map<node_id, time>& lags, time now) const;
 

@@ -1,6 +1,6 @@
 #include "protocol/sync/sync_backlog.hpp"
 
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_summary.hpp"
 
 #include <algorithm>
 
@@ -23,54 +23,52 @@ void sync_backlog::on_round(node_id peer, uint64_t answers, uint64_t epoch) {
     found->second = {found->second.asked, answers, epoch};
 }
 
-std::optional<sync_planner::clocks> sync_backlog::measure(const sync_planner& planner) const {
+std::optional<clocks_by_vnode> sync_backlog::measure(const sync_mirror& mirror) const {
   if (std::any_of(up_.begin(), up_.end(), [](const auto& x) { return x.second.answered <= x.second.asked; }))
     return std::nullopt;
-  auto goal = planner.own_clocks();
+  auto goal = own_clocks(mirror);
   for (auto& [vnode, clock] : goal)
     for (const auto& peer : up_)
-      if (const auto* note = planner.mirrored(peer.first, vnode); note != nullptr && note->gives())
+      if (const auto* note = mirror.mirrored(peer.first, vnode); note != nullptr && note->gives())
         clock.join(note->clock);
   return goal;
 }
 
-void sync_backlog::update(node_id self, const ring& ring, const sync_planner& planner) {
+void sync_backlog::update(const sync_mirror& mirror) {
   if (!goal_)
-    goal_ = measure(planner);
+    goal_ = measure(mirror);
   if (!goal_)
     return;
   auto& goal = *goal_;
-  if (!goal.empty()) { // Peers report only on the vnodes that this node still has.
-    auto own = planner.own_clocks();
-    for (auto x = goal.begin(); x != goal.end();)
-      x = own.count(x->first) == 0 ? goal.erase(x) : std::next(x);
-  }
+  for (auto x = goal.begin(); x != goal.end();) // Peers report only on the vnodes that this node still has.
+    x = mirror.own.count(x->first) == 0 ? goal.erase(x) : std::next(x);
   behind_.clear();
-  for (const auto& [node, writes] : planner.lacking(goal))
-    if (node == self || up_.count(node) > 0)
+  for (const auto& [node, writes] : lacking(mirror, goal))
+    if (node == mirror.self || up_.count(node) > 0)
       behind_.insert(node);
   if (behind_.empty())
     goal.clear();
   if (is_confirmed_)
     return;
-  auto is_stale = std::any_of(up_.begin(), up_.end(), [&ring](const auto& x) { return x.second.epoch > ring.epoch; });
-  has_caught_up_ = !is_stale && behind_.count(self) == 0 && planner.incomplete() == 0;
+  auto is_stale =
+      std::any_of(up_.begin(), up_.end(), [&](const auto& x) { return x.second.epoch > mirror.ring->epoch; });
+  has_caught_up_ = !is_stale && behind_.count(mirror.self) == 0 && incomplete_vnodes(mirror) == 0;
   size_t up = 0, down = 0;
-  for (const auto& m : ring.members)
+  for (const auto& m : mirror.ring->members)
     if (!m.is_vacated())
-      ++(m.id == self || up_.count(m.id) > 0 ? up : down);
+      ++(m.id == mirror.self || up_.count(m.id) > 0 ? up : down);
   is_confirmed_ = has_caught_up_ && up > down;
 }
 
-backlog_report sync_backlog::report(node_id self, const sync_planner& planner) const {
+backlog_report sync_backlog::report(const sync_mirror& mirror) const {
   backlog_report found{has_caught_up_, goal_.has_value(), behind_};
-  for (auto vnode : planner.owned()) {
-    auto complete = planner.complete_owners(vnode);
-    for (auto owner : planner.owners_of(vnode)) {
+  for (auto vnode : owned_vnodes(mirror)) {
+    auto complete = complete_owners(mirror, vnode);
+    for (auto owner : mirror.owners_of(vnode)) {
       if (std::count(complete.begin(), complete.end(), owner) > 0)
         continue;
       found.behind.insert(owner);
-      if (owner == self && !complete.empty()) // A new bucket has no complete owner yet.
+      if (owner == mirror.self && !complete.empty()) // A new bucket has no complete owner yet.
         found.has_caught_up = false;
     }
   }

@@ -4,8 +4,9 @@
 // round after a peer has come or gone. Later writes reach the owners directly.
 #pragma once
 
-#include "protocol/ring/ring.hpp"
 #include "protocol/sync/sync_reports.hpp"
+
+#include <set>
 
 namespace crema::protocol {
 
@@ -16,7 +17,7 @@ struct backlog_report {
   std::set<node_id> behind{}; ///< Owners of this node's vnodes that miss the goal, or are incomplete.
 };
 
-class sync_planner;
+struct sync_mirror;
 
 class sync_backlog {
 public:
@@ -25,15 +26,15 @@ public:
   void on_down(node_id peer);
   /// The parameters are those of sync_planner::set_peer_time().
   void on_round(node_id peer, uint64_t answers, uint64_t epoch);
-  /// @pre The planner knows all vnodes of this node.
-  void update(node_id self, const ring& ring, const sync_planner& planner);
-  backlog_report report(node_id self, const sync_planner& planner) const;
+  /// @pre The mirror has all vnodes of this node.
+  void update(const sync_mirror& mirror);
+  backlog_report report(const sync_mirror& mirror) const;
 
 private:
   struct peer_round {
     uint64_t asked = 0, answered = 0, epoch = 0;
   };
-  std::optional<clocks_by_vnode> measure(const sync_planner& planner) const;
+  std::optional<clocks_by_vnode> measure(const sync_mirror& mirror) const;
 
   std::map<node_id, peer_round> up_;
   std::optional<clocks_by_vnode> goal_; // Emptied when it is reached.

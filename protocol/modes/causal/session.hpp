@@ -16,7 +16,7 @@ namespace crema::protocol::causal {
 struct issuer {
   std::string_view cluster;
   uint64_t origin = 0;   ///< Tells clusters of one name apart (ring::origin),
-  uint64_t founding = 0; ///< and those of one origin (sync_planner::founding). 0: not known, so it is not compared.
+  uint64_t founding = 0; ///< and those of one origin (founding_id). 0: not known, so it is not compared.
 };
 
 class session {

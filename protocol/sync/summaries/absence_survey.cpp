@@ -1,5 +1,7 @@
 #include "protocol/sync/summaries/absence_survey.hpp"
 
+#include "base/tunable.hpp"
+
 #include <algorithm>
 
 namespace crema::protocol {
@@ -27,8 +29,8 @@ void absence_survey::on_shard(size_t shard, timestamp latest, bool has_doubts) {
     shards_in_doubt_.erase(shard);
 }
 
-bool absence_survey::on_peer(const ring& now, const sync_planner& planner, const peer_message& x,
-                             const absence_note& note) {
+bool absence_survey::on_peer(const sync_mirror& mirror, const peer_message& x, const absence_note& note) {
+  const auto& now = *mirror.ring;
   auto& peer = peers_[x.from];
   peer.has_news = peer.has_news || x.has_news || x.epoch != peer.epoch;
   peer.epoch = x.epoch;
@@ -44,7 +46,7 @@ bool absence_survey::on_peer(const ring& now, const sync_planner& planner, const
   owner_report report{x.latest, note.has_doubts, {}};
   for (const auto& b : now.buckets)
     for (uint32_t p = 0; b.has_sessions() && p < now.partitions(); ++p)
-      if (const auto* theirs = planner.mirrored(x.from, {b.id, static_cast<partition_id>(p)});
+      if (const auto* theirs = mirror.mirrored(x.from, {b.id, static_cast<partition_id>(p)});
           theirs != nullptr && theirs->complete())
         report.clocks.emplace_hint(report.clocks.end(), theirs->id, theirs->clock);
   reports_.keep_members(now);
@@ -64,9 +66,10 @@ node_set absence_survey::present(const ring& now) const {
   return nodes;
 }
 
-absence_note absence_survey::survey(const ring& now, const sync_planner& planner) {
-  constexpr tunable<uint32_t> repeated_every{8, 1,
-                                             2}; // Rounds. A receiver may have restarted, or had no use for a clock.
+absence_note absence_survey::survey(const sync_mirror& mirror) {
+  // Rounds until an unchanged clock is sent again. A receiver may have restarted, or have had no use for it.
+  constexpr tunable<uint32_t> repeated_every{8, 1, 2};
+  const auto& now = *mirror.ring;
   auto here = present(now);
   absence_note all;
   all.epoch = now.epoch;
@@ -83,19 +86,19 @@ absence_note absence_survey::survey(const ring& now, const sync_planner& planner
   if (all.lacking.empty())
     return all;
   ++rounds_;
-  for (auto& own : planner.own_clocks()) {
+  for (const auto& own : mirror.own) {
     auto vnode = own.first;
-    auto& clock = own.second;
     const auto* b = causal_bucket_of(now, vnode);
     if (b == nullptr || !now.holds(self_, vnode.partition, *b))
       continue;
+    auto clock = own.second.clock;
     if (news_.level != 0)
       news_.level = std::min(news_.level, reports_.level({now, self_, vnode, clock}));
     auto holders = now.holders_of(vnode.partition, *b);
     auto meets = [&](node_id holder) {
       if (holder == self_ || !here.contains(holder))
         return true;
-      const auto* theirs = planner.mirrored(holder, vnode);
+      const auto* theirs = mirror.mirrored(holder, vnode);
       const auto& peer = peers_.at(holder); // By a newer ring, the partition may have other owners.
       if (theirs == nullptr || theirs->role != vnode_role::owner || peer.epoch > now.epoch || peer.latest == 0)
         return false;

@@ -1,9 +1,9 @@
 // Derives from the clocks of anti-entropy which owners have which causal writes while a member is absent or vacated.
 #pragma once
 
+#include "protocol/sync/planner/sync_mirror.hpp"
 #include "protocol/sync/summaries/absence_note.hpp"
 #include "protocol/sync/summaries/owner_reports.hpp"
-#include "protocol/sync/sync_planner.hpp"
 
 namespace crema::protocol {
 
@@ -20,13 +20,13 @@ public:
     bool is_fresh = false; ///< The round began after this process had spoken to the peer.
     bool has_news = false;
   };
-  /// @pre The planner has the clocks of the message. @returns true if reports() has changed.
-  bool on_peer(const ring& now, const sync_planner& planner, const peer_message& x, const absence_note& note);
+  /// @pre The mirror has the clocks of the message. @returns true if reports() has changed.
+  bool on_peer(const sync_mirror& mirror, const peer_message& x, const absence_note& note);
 
   /// The members that are up and not vacated.
   node_set present(const ring& now) const;
   /// Returns all findings about this node's vnodes, and selects those that note_for() passes on.
-  absence_note survey(const ring& now, const sync_planner& planner);
+  absence_note survey(const sync_mirror& mirror);
   absence_note note_for(const ring& now, node_id peer) const;
   /// Every owner has all that any other owner had at this time. 0 unless a member is vacated.
   timestamp common_level(const ring& now) const;

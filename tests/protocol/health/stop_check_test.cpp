@@ -1,6 +1,6 @@
 #include "protocol/health/stop_check.hpp"
 
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 
 #include <gtest/gtest.h>
 
@@ -58,8 +58,9 @@ protected:
   }
   using reasons = std::pair<std::string, std::string>; // The node's reason to wait, and the cluster's.
   reasons now() {
-    backlog.update(a, cluster, planner);
-    auto found = check_stop(cluster, facts, assess(cluster, facts), epochs, backlog.report(a, planner), disks);
+    planner.on_ring(std::make_shared<const ring>(cluster));
+    backlog.update(planner.mirror());
+    auto found = check_stop(cluster, facts, assess(cluster, facts), epochs, backlog.report(planner.mirror()), disks);
     return {found.node, found.cluster};
   }
 

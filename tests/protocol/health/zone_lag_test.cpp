@@ -1,7 +1,7 @@
 #include "protocol/health/zone_lag.hpp"
 
 #include "protocol/health/node_condition.hpp"
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ TEST(ZoneLag, GrowsOnlyForTheZoneThatLacksAnOldWrite) {
     planner.set_peer(b, with_writes(second));
     planner.plan(std::chrono::seconds{second});
   }
-  auto zones = zone_lag{}.by_zone(known, {a, b}, planner.lags(10s), 10s);
+  auto zones = zone_lag{}.by_zone(known, {a, b}, planner.lags().by_owner(planner.mirror(), 10s), 10s);
   EXPECT_EQ(zones["east"].lag, 1s);
   EXPECT_EQ(zones["west"].lag, 9s);
 }

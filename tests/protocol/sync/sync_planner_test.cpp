@@ -1,4 +1,4 @@
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 
 #include <gtest/gtest.h>
 
@@ -147,7 +147,7 @@ TEST_F(SyncPlanner, IsRefilledByTheOneWhoseLogDoesNotReachBack) {
   ASSERT_EQ(plan.refills.size(), 1U);
   EXPECT_EQ(plan.refills[0].from, b);
   EXPECT_TRUE(plan.refills[0].behind);
-  EXPECT_EQ(planner.incomplete(), 0U) << "it stays open";
+  EXPECT_EQ(incomplete_vnodes(planner.mirror()), 0U) << "it stays open";
 }
 
 // docs/internals/membership.md, rule R3: a read of one owner is to find what two of three acknowledged.
@@ -305,7 +305,7 @@ TEST_F(SyncPlanner, OpensACopyWhenItHasMetAllThatMayKnowMore) {
   EXPECT_EQ(planner.plan(now).openings.size(), 1U);
   planner.unlinked(c);
   EXPECT_TRUE(planner.plan(now).openings.empty()); // It may have learned more since.
-  EXPECT_EQ(planner.incomplete(), 1U);
+  EXPECT_EQ(incomplete_vnodes(planner.mirror()), 1U);
 }
 
 TEST_F(SyncPlanner, OpensACopyWhenAllOthersAreEmpty) {
@@ -321,18 +321,18 @@ TEST_F(SyncPlanner, OpensACopyWhenAllOthersAreEmpty) {
 
 TEST_F(SyncPlanner, TellsWhetherVnodesWithoutAnOwnerThatServesAreAboutToBegin) {
   planner.set_own(owner({}, vnode_state::unsure), {});
-  EXPECT_EQ(planner.beginning(), 1U) << "b and c are linked, and may be new as well";
+  EXPECT_EQ(about_to_bootstrap(planner.mirror()), 1U) << "b and c are linked, and may be new as well";
   planner.set_peer(b, owner({}, vnode_state::unsure));
-  EXPECT_EQ(planner.beginning(), 1U);
+  EXPECT_EQ(about_to_bootstrap(planner.mirror()), 1U);
   planner.set_peer(b, owner({}));
-  EXPECT_EQ(planner.beginning(), 0U) << "b serves";
+  EXPECT_EQ(about_to_bootstrap(planner.mirror()), 0U) << "b serves";
   planner.unlinked(b);
-  EXPECT_EQ(planner.beginning(), 1U) << "a and c are enough";
+  EXPECT_EQ(about_to_bootstrap(planner.mirror()), 1U) << "a and c are enough";
   planner.unlinked(c);
-  EXPECT_EQ(planner.beginning(), 0U) << "who is alone cannot begin, and is not waited for";
+  EXPECT_EQ(about_to_bootstrap(planner.mirror()), 0U) << "who is alone cannot begin, and is not waited for";
   planner.linked(b);
   planner.set_own(owner({}), {});
-  EXPECT_EQ(planner.beginning(), 0U);
+  EXPECT_EQ(about_to_bootstrap(planner.mirror()), 0U);
 }
 
 // Rule R3 of docs/internals/membership.md: who did not know of the change when it told may have acknowledged more by
@@ -361,7 +361,7 @@ TEST_F(SyncPlanner, ListsHintsAndWhoIsNotKnownToHaveThem) {
   planner.set_own({v, vnode_role::temporary, vnode_state::complete, held}, {false, false, false, false, 100, 2, 42});
   planner.set_peer(b, owner(held));
   planner.set_peer(c, owner(clock({{ra, 1, 2}})));
-  auto hints = planner.hints();
+  auto hints = hint_views(planner.mirror());
   ASSERT_EQ(hints.size(), 1U);
   EXPECT_EQ(hints[0].writes, 3U);
   EXPECT_EQ(hints[0].bytes, 100U);
@@ -888,12 +888,12 @@ TEST_F(SyncPlanner, TellsAFallbackOnlyOfWhatItHoldsForIt) {
 }
 
 TEST_F(OnAFallback, TellsHowAllThatHaveAVnodeStand) {
-  EXPECT_TRUE(planner.standings(v).empty());
+  EXPECT_TRUE(standings(planner.mirror(), v).empty());
   planner.set_own(temporary(clock({{rd, 1, 2}})), {});
   planner.set_peer(a, owner(clock({{ra, 1, 3}, {rd, 1, 1}})));
   planner.set_peer(b, owner({}));
   std::map<node_id, standing> found;
-  for (const auto& s : planner.standings(v))
+  for (const auto& s : standings(planner.mirror(), v))
     found.emplace(s.node, s);
   ASSERT_EQ(found.size(), 3U) << "c has told nothing";
   EXPECT_EQ(found.at(a).lacks, 1U);
@@ -901,18 +901,18 @@ TEST_F(OnAFallback, TellsHowAllThatHaveAVnodeStand) {
   EXPECT_EQ(found.at(d).role, vnode_role::temporary);
   EXPECT_EQ(found.at(d).writes, 2U);
   planner.remove_own(v);
-  EXPECT_TRUE(planner.standings(v).empty()) << "what the others told is old from now on";
+  EXPECT_TRUE(standings(planner.mirror(), v).empty()) << "what the others told is old from now on";
 }
 
 TEST_F(OnAFallback, CountsWhatNoOwnerIsKnownToHave) {
-  EXPECT_EQ(planner.only_on_fallbacks(), 0U);
+  EXPECT_EQ(only_on_fallbacks(planner.mirror()), 0U);
   planner.set_own(temporary(clock({{rd, 1, 5}})), {});
-  EXPECT_EQ(planner.only_on_fallbacks(), 5U);
+  EXPECT_EQ(only_on_fallbacks(planner.mirror()), 5U);
   planner.set_peer(a, owner(clock({{rd, 1, 2}})));
   planner.set_peer(c, owner(clock({{rd, 2, 3}, {ra, 1, 9}})));
-  EXPECT_EQ(planner.only_on_fallbacks(), 2U);
+  EXPECT_EQ(only_on_fallbacks(planner.mirror()), 2U);
   planner.unlinked(a);
-  EXPECT_EQ(planner.only_on_fallbacks(), 2U) << "it is down, and has them";
+  EXPECT_EQ(only_on_fallbacks(planner.mirror()), 2U) << "it is down, and has them";
 }
 
 TEST_F(SyncPlanner, KnowsTheFoundingOnlyWhileAllHaveTheirFirstDirectories) {
@@ -921,34 +921,34 @@ TEST_F(SyncPlanner, KnowsTheFoundingOnlyWhileAllHaveTheirFirstDirectories) {
   fresh.set_directories({5, first});
   fresh.set_peer_directories(b, {6, first});
   fresh.set_peer_directories(c, {7, first});
-  EXPECT_EQ(fresh.founding(), 0U) << "d may remember other directories";
+  EXPECT_EQ(founding_id(fresh.mirror()), 0U) << "d may remember other directories";
   fresh.set_peer_directories(d, {8, {{d, 8}}});
-  EXPECT_EQ(fresh.founding(), 0U) << "d may forget what it has met";
+  EXPECT_EQ(founding_id(fresh.mirror()), 0U) << "d may forget what it has met";
   fresh.set_peer_directories(d, {8, first});
-  EXPECT_EQ(fresh.founding(), 5U);
+  EXPECT_EQ(founding_id(fresh.mirror()), 5U);
   fresh.set_peer_directories(d, {9, {{d, 9}}});
-  EXPECT_EQ(fresh.founding(), 0U) << "d has lost its disk, and a may have lost one before";
+  EXPECT_EQ(founding_id(fresh.mirror()), 0U) << "d has lost its disk, and a may have lost one before";
   auto without_d = *make_ring();
   without_d.members.pop_back();
   without_d.removed.push_back({d, "n3", 9});
   fresh.on_ring(std::make_shared<const ring>(without_d));
-  EXPECT_EQ(fresh.founding(), 0U) << "who has left may have been the last to remember";
+  EXPECT_EQ(founding_id(fresh.mirror()), 0U) << "who has left may have been the last to remember";
 }
 
 // Seed 869 of the simulator: a node that had been restarted told that another had a new directory, the one it had met
 // first, and a member that had lost its disk, or only had the name of one before it, was to be known by the wrong one.
 TEST_F(SyncPlanner, TellsTheFirstDirectoryOfNobodyWhomTheRingNames) {
-  EXPECT_EQ(planner.directories().count(b), 1U);
+  EXPECT_EQ(present_directories(planner.mirror()).count(b), 1U);
   auto named = std::make_shared<ring>(*make_ring());
   named->epoch = 2;
   named->members[1].directory = 2;
   planner.on_ring(named);
   planner.unlinked(b);
-  EXPECT_EQ(planner.directories().count(b), 0U);
-  EXPECT_EQ(planner.directories().count(c), 1U);
+  EXPECT_EQ(present_directories(planner.mirror()).count(b), 0U);
+  EXPECT_EQ(present_directories(planner.mirror()).count(c), 1U);
   planner.linked(b);
   planner.set_peer_directories(b, {3, {}});
-  EXPECT_EQ(planner.directories().at(b), 3U);
+  EXPECT_EQ(present_directories(planner.mirror()).at(b), 3U);
 }
 
 // Seed 12 of the first simulator with joins and leaves: a node whose joining was cancelled was switched off while it
@@ -1098,16 +1098,16 @@ TEST_F(LostWrites, AreClosedInParts) {
 TEST_F(SyncPlanner, CountsHowFarAPeerIsAheadAndBehind) {
   planner.set_own(owner(clock({{ra, 1, 5}})), {});
   planner.set_peer(b, owner(clock({{ra, 1, 3}, {rb, 1, 4}})));
-  EXPECT_EQ(planner.dots_behind(b), 4U);
-  EXPECT_EQ(planner.dots_ahead(b), 2U);
-  EXPECT_EQ(planner.dots_ahead(c), 5U); // Nothing is known of it.
+  EXPECT_EQ(dots_behind(planner.mirror(), b), 4U);
+  EXPECT_EQ(dots_ahead(planner.mirror(), b), 2U);
+  EXPECT_EQ(dots_ahead(planner.mirror(), c), 5U); // Nothing is known of it.
 }
 
 TEST_F(SyncPlanner, KnowsForHowLongAnythingHasDiffered) {
   using std::chrono::seconds;
   auto age = [&](seconds later) {
     planner.plan(now + later);
-    return planner.oldest_difference(now + later);
+    return planner.lags().oldest_difference(planner.mirror(), now + later);
   };
   auto know = [&](node_id node, const dot_clock& known) {
     if (node == a)
@@ -1136,16 +1136,16 @@ TEST_F(SyncPlanner, KnowsForHowLongAnythingHasDiffered) {
 }
 
 TEST_F(SyncPlanner, KnowsWhichOwnersAreCompleteAndInReach) {
-  EXPECT_TRUE(planner.complete_owners(v).empty());
+  EXPECT_TRUE(complete_owners(planner.mirror(), v).empty());
   planner.set_own(owner({}), {});
   planner.set_peer(b, owner({}, vnode_state::catching_up));
   planner.set_peer(c, owner({}));
   planner.set_peer(d, temporary({}));
-  EXPECT_EQ(planner.complete_owners(v), (std::vector<node_id>{a, c}));
+  EXPECT_EQ(complete_owners(planner.mirror(), v), (std::vector<node_id>{a, c}));
   planner.set_peer(b, owner({}));
   planner.unlinked(c);
-  EXPECT_EQ(planner.complete_owners(v), (std::vector<node_id>{a, b}));
-  EXPECT_EQ(planner.owned(), std::vector<vnode_id>{v});
+  EXPECT_EQ(complete_owners(planner.mirror(), v), (std::vector<node_id>{a, b}));
+  EXPECT_EQ(owned_vnodes(planner.mirror()), std::vector<vnode_id>{v});
 }
 
 TEST_F(SyncPlanner, TellsWhatIsSettledInBucketsWithSessions) {

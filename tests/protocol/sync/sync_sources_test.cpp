@@ -1,4 +1,4 @@
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 
 #include <gtest/gtest.h>
 

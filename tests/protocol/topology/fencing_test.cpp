@@ -2,7 +2,7 @@
 
 #include "protocol/message_version.hpp"
 #include "protocol/ring/ring_encoding.hpp"
-#include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/planner/sync_planner.hpp"
 #include "protocol/topology/topology_force.hpp"
 #include "tests/protocol/topology_life.hpp"
 
