@@ -3,6 +3,7 @@
 #include "protocol/planted.hpp"
 #include "protocol/sync/planner/sync_summary.hpp"
 
+#include <cassert>
 #include <utility>
 
 namespace crema::protocol {
@@ -67,6 +68,16 @@ bool is_temporary_somewhere(const sync_mirror& m, vnode_id vnode) {
   });
 }
 
+/// The condition for every drop: all current owners but fenced ones have `dots` on disk. An early drop, which gives up
+/// on absent owners, needs W owners. This node counts: if it has just become an owner, its shard keeps the hints.
+bool may_drop(const sync_mirror& m, vnode_id vnode, const dot_clock& dots, bool is_early) {
+  auto owners = m.owners_of(vnode);
+  size_t safe = std::count_if(owners.begin(), owners.end(), [&](node_id x) {
+    return m.has_all(x, vnode, dots) || (is_early ? x == m.self : m.is_fenced(x));
+  });
+  return safe >= (is_early ? m.w_of(vnode) : owners.size());
+}
+
 } // namespace
 
 bool plan_hint_drop(const sync_mirror& m, const own_vnode& v, sync_plan& out) {
@@ -80,6 +91,7 @@ bool plan_hint_drop(const sync_mirror& m, const own_vnode& v, sync_plan& out) {
   if (is_early && (!v.facts.overdue || std::any_of(owners.begin(), owners.end(), is_up_and_lacks) ||
                    !enough_in_reach(m, v.id, false)))
     return !v.facts.overdue;
+  assert(is_planted || may_drop(m, v.id, v.clock, is_early));
   out.drops.push_back({v.id, v.clock, is_early});
   return false;
 }
@@ -110,8 +122,10 @@ std::optional<dot_clock> stable_dots(const sync_mirror& m, const own_vnode& v) {
 void collection_planner::plan(const sync_mirror& m, const own_vnode& v, const std::optional<member_time>& floor,
                               sync_plan& out) {
   // A full log no longer waits for absent owners. They are refilled when they return.
-  if (auto rest = v.facts.log_full ? known_to_all_that_are_up(m, v) : std::nullopt)
+  if (auto rest = v.facts.log_full ? known_to_all_that_are_up(m, v) : std::nullopt) {
+    assert(may_drop(m, v.id, *rest, true));
     out.settles.push_back({v.id, std::move(*rest), horizon_.latest, false});
+  }
   // The clock remembers which siblings were deleted, so their tombstones wait for nobody.
   if (v.facts.has_due_entries && v.complete() && m.bucket_of(v.id).conflict != conflict_rule::lww &&
       absent_members(m) > absence::fenced)
@@ -129,6 +143,7 @@ void collection_planner::plan(const sync_mirror& m, const own_vnode& v, const st
     auto is_still_unfilled = [&](node_id x) { return m.has_told_since(x, waiting_->asked); };
     if (waiting_ && stable->covers(waiting_->known) &&
         std::all_of(holders.unfilled.begin(), holders.unfilled.end(), is_still_unfilled)) {
+      assert(may_drop(m, v.id, waiting_->known, false));
       horizon_ = std::exchange(reached_, waiting_->time);
       if (planted(bug::horizon_hasty))
         horizon_.latest = reached_.latest;
@@ -141,6 +156,7 @@ void collection_planner::plan(const sync_mirror& m, const own_vnode& v, const st
   auto expired_ms = v.facts.has_due_entries && floor ? floor->wall_ms : expired_ms_;
   if (*stable == stable_ && horizon_.latest == horizon_before && expired_ms == expired_ms_)
     return;
+  assert(v.clock.covers(*stable) && may_drop(m, v.id, *stable, false));
   stable_ = std::move(*stable);
   expired_ms_ = expired_ms;
   out.settles.push_back({v.id, stable_, horizon_.latest, holders.unfilled.empty(), horizon_.wall_ms});
