@@ -3,6 +3,7 @@
 #include "protocol/sync/log_trim.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,17 @@ namespace crema {
 using protocol::dot_clock;
 using protocol::vnode_role;
 using protocol::vnode_state;
+
+namespace {
+
+/// A register may be erased only up to the horizon, and only if the clock remembers its write.
+bool may_erase(const held_vnode& at, std::string_view stored, timestamp horizon) {
+  auto x = at.node.rule() == conflict_rule::lww ? protocol::decode_lww(stored) : std::nullopt;
+  return at.role == vnode_role::owner && at.whole() && !at.copying &&
+         (!x || (x->time <= horizon && at.node.clock().contains(x->id)));
+}
+
+} // namespace
 
 bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
   auto left = clean_at_once(); // Requests wait meanwhile.
@@ -61,6 +73,7 @@ void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
     commit_.batch().trim_log(id, r);
     trimmed.add(r);
   }
+  assert(stable.covers(trimmed));
   auto logged = std::max(at.node.clock().size(), at.trimmed.size() + 1) - at.trimmed.size();
   at.log_bytes = at.log_bytes / logged * (logged - std::min<uint64_t>(logged, protocol::count(ranges)));
   at.trimmed.join(trimmed);
@@ -159,6 +172,7 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
     if (!what.erase && what.replace && what.replace->size() >= large_bytes &&
         env_->shared->disks.own() >= protocol::disk_level::full)
       what = {}; // Writing the value again would take more room than it frees.
+    assert(!what.erase || may_erase(at, *stored.object, task.horizon));
     carry_out(at, g, what);
     others |= !what.due_again.empty();
     (what.past_stays ? pasts : others) |= !what.settled;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cassert>
+
 namespace crema {
 
 using protocol::vnode_role;
@@ -108,6 +110,7 @@ bool vnode_table::resolve_doubts() {
 }
 
 void vnode_table::drop(held_vnode& at, bool early) {
+  assert(at.role == vnode_role::temporary);
   auto id = at.id;
   at.role = vnode_role::none;
   commit_.batch().drop_vnode(at.node.id());
