@@ -7,11 +7,6 @@
 
 namespace crema {
 
-bool absence_rounds::has_causal_bucket() const {
-  const auto& all = ctx_.ring->buckets;
-  return std::any_of(all.begin(), all.end(), [](const protocol::bucket& b) { return b.has_sessions(); });
-}
-
 void absence_rounds::on_liveness(node_id peer, bool is_up) {
   survey_.on_liveness(peer, is_up);
   publish();
@@ -32,14 +27,14 @@ void absence_rounds::on_state(const sync_state& x) {
 }
 
 std::string absence_rounds::note_for(node_id peer) const {
-  auto note = survey_.note_for(*ctx_.ring, peer);
+  auto note = survey_.note_for(ctx_.mirror(), peer);
   note.site = ctx_.held->rules().note();
   note.site.summary_time = ctx_.env->shared->settled.summary_time();
   return note.encode();
 }
 
 void absence_rounds::end_round() {
-  if (!has_causal_bucket())
+  if (std::none_of(ctx_.ring->buckets.begin(), ctx_.ring->buckets.end(), [](auto& b) { return b.has_sessions(); }))
     return;
   auto found = survey_.survey(ctx_.mirror());
   publish();

@@ -22,8 +22,6 @@ public:
   void pin_reports(node_id peer) { survey_.pin_reports(peer); }
 
 private:
-  bool has_causal_bucket() const;
-
   sync_context& ctx_;
   protocol::absence_survey survey_;
 };

@@ -37,27 +37,20 @@ struct handoff_state : sync_context {
   bool is_cut_off = false;     // As stored.
   int rounds_until_stored = 0; // The rounds that must still end before is_cut_off is on disk.
 };
-using handoff_self = caf::stateful_actor<handoff_state>*;
 
 /// True if this node moves data in the background.
-bool moves(handoff_self self) {
-  const auto& st = self->state;
-  return st.sessions.running() || st.repairs.running() || st.is_recent(st.moved);
-}
+bool moves(const handoff_state& st) { return st.sessions.running() || st.repairs.running() || st.is_recent(st.moved); }
 
 /// True if writes may still be applied that were sent long ago.
-bool has_delayed_writes(handoff_self self) {
-  return self->state.sessions.has_stuck_page() || !self->state.held->empty();
-}
+bool has_delayed_writes(const handoff_state& st) { return st.sessions.has_stuck_page() || !st.held->empty(); }
 
-void tell(handoff_self self, node_id node, const sync_context::peer& to) {
-  self->state.rounds.tell(node, to, {moves(self), has_delayed_writes(self)}, self->state.absences->note_for(node));
+void tell(handoff_state& st, node_id node, const sync_context::peer& to) {
+  st.rounds.tell(node, to, {moves(st), has_delayed_writes(st)}, st.absences->note_for(node));
 }
 
 /// The disk keeps a prefix of its writes, so one that has this mark has every write from before the cut. That is not
 /// true of a vnode that still recovers from an earlier crash.
-void note_cut(handoff_self self) {
-  auto& st = self->state;
+void note_cut(handoff_state& st) {
   auto is_cut_off = st.held->rules().is_cut_off().value_or(st.is_cut_off);
   if (is_cut_off == st.is_cut_off ||
       (is_cut_off && (!st.rounds.all_shards_reported() || recovers_from_crash(st.mirror()))))
@@ -70,55 +63,52 @@ void note_cut(handoff_self self) {
 }
 
 /// The nodes of a zone end a hold together, so they do not wait for the next round to tell each other.
-void on_hold_changed(handoff_self self, const protocol::site_note& before) {
-  auto& st = self->state;
-  note_cut(self);
+void on_hold_changed(handoff_state& st, const protocol::site_note& before) {
+  note_cut(st);
   const auto* own = st.ring->find(st.env->self);
   for (const auto& m : st.ring->members) {
     if (st.held->rules().holds(m.id) && !before.held.contains(m.id))
       st.absences->pin_reports(m.id);
     if (auto peer = st.peers.find(m.id); peer != st.peers.end() && own != nullptr && m.zone == own->zone)
-      tell(self, m.id, peer->second);
+      tell(st, m.id, peer->second);
   }
 }
 
-void note_founding(handoff_self self) {
-  auto& known = self->state.env->shared.write().founding;
+void note_founding(handoff_state& st) {
+  auto& known = st.env->shared.write().founding;
   if (known != 0)
     return;
-  known = founding_id(self->state.mirror());
+  known = founding_id(st.mirror());
   if (known != 0)
-    self->state.keep(stored_number::founding, known);
+    st.keep(stored_number::founding, known);
 }
 
 /// Records a start from a backup. @param newest the newest time that the data may hold. If an earlier restore is on
 /// record, as after a crash of the restored node, its bound is kept.
-void note_restored(handoff_self self, protocol::restored_data before, timestamp newest) {
-  auto& st = self->state;
+void note_restored(handoff_state& st, protocol::restored_data before, timestamp newest) {
   if (st.env->restored) {
     // Lost writes may have times up to the clock's reserve ahead. New writes get later times (shard.cpp).
     before = {before.when != 0 ? before.newest : newest,
               std::max(newest, from_micros(st.env->wall_micros())) + from_micros(time_reserve_micros)};
-    self->state.keep(stored_number::restored_newest, before.newest);
-    self->state.keep(stored_number::restored_when, before.when);
+    st.keep(stored_number::restored_newest, before.newest);
+    st.keep(stored_number::restored_when, before.when);
   }
   st.planner->set_own_restored(before);
 }
 
 /// Stores the interval that all members have lost. Finding it needs every member, but it stays true when one is down.
-protocol::restored_data note_all_restored(handoff_self self, const protocol::restored_data& found) {
-  auto& known = self->state.all_restored;
+protocol::restored_data note_all_restored(handoff_state& st, const protocol::restored_data& found) {
+  auto& known = st.all_restored;
   if (found.when > known.when) {
     known = found;
-    self->state.keep(stored_number::all_restored_newest, known.newest);
-    self->state.keep(stored_number::all_restored_when, known.when);
+    st.keep(stored_number::all_restored_newest, known.newest);
+    st.keep(stored_number::all_restored_when, known.when);
   }
   return known;
 }
 
-/// How long after its start a write can still be accepted: the coordinator's timeout, an unnoticed pause of that node,
-/// the age at which replicas refuse a message, and a margin for the reports (docs/internals/eventual.md, "Lost
-/// writes").
+/// How long a write can still be accepted: the coordinator's timeout, an unnoticed pause of that node, the age at which
+/// replicas refuse a message, and a margin for the reports (docs/internals/eventual.md, "Lost writes").
 std::chrono::nanoseconds lost_after(const config::cluster_config& config) {
   return std::max<std::chrono::nanoseconds>(protocol::sync_planner::lost_after_least,
                                             config.write_timeout + silence_max(config) + late_after(config) +
@@ -126,56 +116,44 @@ std::chrono::nanoseconds lost_after(const config::cluster_config& config) {
 }
 
 /// Once per tick, because the vnodes of a large cluster begin one by one as their owners report.
-void tell_bootstraps(handoff_self self) {
-  auto& st = self->state;
+void tell_bootstraps(handoff_state& st) {
   if (auto count = st.begun_vnodes.size() - std::exchange(st.begun_vnodes_logged, st.begun_vnodes.size()); count > 0)
     st.env->log->info("{} vnodes begin with what their owners have: none that can be reached has them whole", count);
 }
 
-void act(handoff_self self) {
-  auto& st = self->state;
+/// Sends each shard one message with its tasks.
+template <class Task, class Message, class Add>
+void send_by_shard(handoff_state& st, std::vector<Task>& tasks, const Message& empty, Add add) {
+  std::map<size_t, Message> messages;
+  for (auto& task : tasks)
+    add(messages.try_emplace(task.vnode.partition % st.own_replicas().size(), empty).first->second, task);
+  for (auto& [shard, message] : messages)
+    st.self->send(st.own_replicas()[shard], std::move(message));
+}
+
+void act(handoff_state& st) {
   st.planner->set_exhausted(st.env->shared->disks.exhausted_peers());
   st.planner->set_disk_full(st.env->shared->disks.any_is_full());
-  auto plan = st.planner->plan(self->clock().now().time_since_epoch(), &st.held->rules());
+  auto plan = st.planner->plan(st.now().time_since_epoch(), &st.held->rules());
   auto of_all = st.planner->settled();
-  st.env->shared.write().settled.take({of_all.until, note_all_restored(self, of_all.restored)});
-  const auto& mine = st.own_replicas();
-  auto shard_of = [&](vnode_id id) { return id.partition % mine.size(); };
-  std::map<size_t, bootstraps> bootstrapped;
-  for (const auto& task : plan.bootstraps)
-    bootstrapped[shard_of(task.vnode)].vnodes.push_back(task.vnode);
-  for (auto& [shard, message] : bootstrapped)
-    self->send(mine[shard], std::move(message));
-  if (!bootstrapped.empty())
-    self->state.rounds.ask_for_reports(); // Others wait for it.
+  st.env->shared.write().settled.take({of_all.until, note_all_restored(st, of_all.restored)});
+  send_by_shard(st, plan.bootstraps, bootstraps{}, [](auto& to, auto& task) { to.vnodes.push_back(task.vnode); });
+  if (!plan.bootstraps.empty())
+    st.rounds.ask_for_reports(); // Other owners wait for the result.
   for (const auto& bootstrap : plan.bootstraps)
     st.begun_vnodes.insert(bootstrap.vnode);
-  std::map<size_t, openings> opened;
   auto some_new = false; // Only new tasks hurry a round: a shard with a newer ring refuses each repetition.
-  for (auto& task : plan.openings) {
+  for (const auto& task : plan.openings)
     some_new |= st.opened.emplace(task.vnode, task.epoch).second;
-    opened[shard_of(task.vnode)].tasks.push_back(std::move(task));
-  }
-  for (auto& [shard, message] : opened)
-    self->send(mine[shard], std::move(message));
+  auto add_task = [](auto& to, auto& task) { to.tasks.push_back(std::move(task)); };
+  send_by_shard(st, plan.openings, openings{}, add_task);
   if (some_new)
-    self->state.rounds.ask_for_reports();
-  std::map<size_t, settlement> settled;
-  for (auto& task : plan.settles)
-    settled[shard_of(task.vnode)].tasks.push_back(std::move(task));
-  for (auto& [shard, message] : settled) {
-    message.expired_ms = plan.expired_ms;
-    message.settled = st.env->shared->settled.get().until;
-    self->send(mine[shard], std::move(message));
-  }
-  for (auto& task : plan.closings) {
-    auto shard = shard_of(task.vnode);
-    self->send(mine[shard], closing{std::move(task)});
-  }
-  for (auto& task : plan.drops) {
-    auto shard = shard_of(task.vnode);
-    self->send(mine[shard], drop_temporary{std::move(task)});
-  }
+    st.rounds.ask_for_reports();
+  send_by_shard(st, plan.settles, settlement{{}, plan.expired_ms, st.env->shared->settled.get().until}, add_task);
+  for (const auto& task : plan.closings)
+    st.self->send(st.own_replica_of(task.vnode), closing{task});
+  for (const auto& task : plan.drops)
+    st.self->send(st.own_replica_of(task.vnode), drop_temporary{task});
   st.sessions.start(plan.refills, plan.catch_ups);
   st.rounds.hurry_peers();
   st.status.tell_incomplete();
@@ -184,19 +162,17 @@ void act(handoff_self self) {
 }
 
 /// Tells the ring manager the progress of a topology change, as far as it is on disk.
-void tell_moves(handoff_self self) {
-  auto& st = self->state;
+void tell_moves(handoff_state& st) {
   if (!st.ring_manager || st.rounds.epoch_told() != st.ring->epoch)
     return;
   auto moving = st.planner->moving();
-  self->send(st.ring_manager, move_progress{{st.rounds.epoch_told(), moving.to_get, moving.got, moving.former},
-                                            bound_by(st.mirror()),
-                                            present_directories(st.mirror()),
-                                            st.mirror().directories.first});
+  st.self->send(st.ring_manager, move_progress{{st.rounds.epoch_told(), moving.to_get, moving.got, moving.former},
+                                               bound_by(st.mirror()),
+                                               present_directories(st.mirror()),
+                                               st.mirror().directories.first});
 }
 
-void on_report(handoff_self self, shard_report& report) {
-  auto& st = self->state;
+void on_report(handoff_state& st, shard_report& report) {
   st.absences->on_report(report);
   st.rounds.on_report(report);
   st.points.note_report(report.shard);
@@ -204,20 +180,19 @@ void on_report(handoff_self self, shard_report& report) {
     return;
   if (st.rounds_until_stored > 0 && --st.rounds_until_stored == 0)
     st.env->shared.write().has_cut_off_mark = st.is_cut_off;
-  note_founding(self);
+  note_founding(st);
   if (st.rounds.epoch_told() == st.ring->epoch)
     st.absences->end_round();
   st.held->review();
   for (const auto& [node, p] : st.peers)
-    tell(self, node, p);
-  tell_moves(self);
-  act(self);
+    tell(st, node, p);
+  tell_moves(st);
+  act(st);
   st.rounds.next_if_wanted();
-  note_cut(self);
+  note_cut(st);
 }
 
-void on_state(handoff_self self, const sync_state& x) {
-  auto& st = self->state;
+void on_state(handoff_state& st, const sync_state& x) {
   auto found = st.peers.find(x.from);
   if (!st.env->speaks.include(x.version) || found == st.peers.end())
     return;
@@ -226,7 +201,7 @@ void on_state(handoff_self self, const sync_state& x) {
   if (x.incarnation == p.incarnation && x.sequence <= p.received)
     return; // A repetition.
   if (!x.full && !next) {
-    self->send(p.handoff, sync_resend{p.version, st.env->self});
+    st.self->send(p.handoff, sync_resend{p.version, st.env->self});
     return;
   }
   p.incarnation = x.incarnation;
@@ -234,7 +209,7 @@ void on_state(handoff_self self, const sync_state& x) {
   p.asks = x.asks;
   p.bearable = x.bearable;
   if (x.moves)
-    p.moved = self->clock().now();
+    p.moved = st.now();
   if (x.waits)
     st.planner->gaps_may_fill();
   if (x.full)
@@ -257,49 +232,46 @@ void on_state(handoff_self self, const sync_state& x) {
                           std::move(*clock), n.bootstrapped_with_you, n.copying});
   }
   st.absences->on_state(x);
-  note_cut(self);
+  note_cut(st);
   if (x.directory != 0) {
     st.planner->set_peer_directories(x.from, {x.directory, x.directories_met});
     st.rounds.note_directory(x.from, x.directory);
-    note_founding(self);
-    tell_moves(self); // Votes depend on it, and the next report may wait for the background sync.
+    note_founding(st);
+    tell_moves(st); // Votes depend on it, and the next report may wait for the background sync.
   }
   if (x.latest != 0) {
     st.planner->set_peer_time(x.from, x.latest, x.wall_ms, x.answers, x.epoch);
     st.planner->set_peer_settled(x.from, {x.settled, {x.restored_newest, x.restored_when}});
     st.backlog.on_round(x.from, x.answers, x.epoch);
-    st.heard[x.from] = self->clock().now();
+    st.heard[x.from] = st.now();
   }
   // Most writes that a peer reports first are still in flight to this node, so they are fetched only after the next own
   // report. The plan is made at once only if the peer is new or just back, or a vnode of this node is incomplete.
-  if (x.full || self->clock().now() < p.just_back_until || incomplete_vnodes(st.mirror()) > 0)
-    act(self);
+  if (x.full || st.now() < p.just_back_until || incomplete_vnodes(st.mirror()) > 0)
+    act(st);
 }
 
 /// A peer that was down has missed writes, and this node may have missed the peer's. The two directions of a connection
 /// recover at different times, so the peer's report may come a round later.
-void on_liveness(handoff_self self, const peer_liveness& x) {
-  auto& st = self->state;
+void on_liveness(handoff_state& st, const peer_liveness& x) {
   auto found = st.peers.find(x.node);
   st.absences->on_liveness(x.node, x.up && found != st.peers.end());
   if (!x.up || found == st.peers.end())
     return st.backlog.on_down(x.node);
   st.backlog.on_up(x.node, st.planner->ask());
-  found->second.just_back_until = self->clock().now() + 2 * st.env->config.sync.interval;
-  self->state.rounds.ask_for_reports();
+  found->second.just_back_until = st.now() + 2 * st.env->config.sync.interval;
+  st.rounds.ask_for_reports();
 }
 
 /// Adjusts the rate of background work to the latency of clients since the last round.
-void weigh_load(handoff_self self) {
-  auto& st = self->state;
-  auto working = moves(self) || std::any_of(st.peers.begin(), st.peers.end(),
-                                            [&](const auto& p) { return st.is_recent(p.second.moved); });
+void weigh_load(handoff_state& st) {
+  auto working = moves(st) || std::any_of(st.peers.begin(), st.peers.end(),
+                                          [&](const auto& p) { return st.is_recent(p.second.moved); });
   st.budget.on_foreground(st.load.took.tail(), st.load.took.count(), working);
   st.load = {};
 }
 
-void on_linked(handoff_self self, const peer_linked& x) {
-  auto& st = self->state;
+void on_linked(handoff_state& st, const peer_linked& x) {
   st.replicas[x.node] = x.handles.replicas;
   st.peers[x.node] = {};
   auto& p = st.peers[x.node];
@@ -310,26 +282,25 @@ void on_linked(handoff_self self, const peer_linked& x) {
   st.planner->linked(x.node);
   st.absences->on_liveness(x.node, true);
   st.backlog.on_up(x.node, st.planner->ask());
-  tell(self, x.node, p);
-  self->state.rounds.ask_for_reports(); // The peer also needs the writes since the last round.
+  tell(st, x.node, p);
+  st.rounds.ask_for_reports(); // The peer also needs the writes since the last round.
 }
 
 /// A paused process or a stuck page may still deliver a write that seems lost, so the wait for such writes restarts.
-void look_for_delays(handoff_self self) {
-  auto& st = self->state;
-  auto now = self->clock().now();
+void look_for_delays(handoff_state& st) {
+  auto now = st.now();
   auto limit = now - silence_max(st.env->config);
   auto stood_still = std::exchange(st.ticked, now) < limit;
   auto silent = std::any_of(st.peers.begin(), st.peers.end(), [&](const auto& p) {
     auto heard = st.heard.find(p.first);
     return heard == st.heard.end() || heard->second < limit;
   });
-  if (stood_still || silent || has_delayed_writes(self))
+  if (stood_still || silent || has_delayed_writes(st))
     st.planner->gaps_may_fill();
 }
 
-caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::actor> local_replicas, caf::actor root,
-                      handoff_memory memory) {
+caf::behavior handoff(caf::stateful_actor<handoff_state>* self, const env_ptr& env,
+                      std::vector<caf::actor> local_replicas, caf::actor root, handoff_memory memory) {
   auto& st = self->state;
   st.env = env;
   drop_unexpected(self, env);
@@ -339,11 +310,11 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.planner = std::make_unique<protocol::sync_planner>(env->self, st.ring, lost_after(env->config));
   st.budget = protocol::sync_budget{uint64_t{env->config.sync.mb_per_s_max} << 20};
   st.absences = std::make_unique<absence_rounds>(st);
-  st.held = std::make_shared<held_writes>(st, [self](const auto& before) { on_hold_changed(self, before); });
+  st.held = std::make_shared<held_writes>(st, [&st](const auto& before) { on_hold_changed(st, before); });
   st.is_cut_off = memory.was_cut_off;
   st.planner->set_was_cut_off(memory.was_cut_off);
   st.scrubs.start(memory);
-  note_restored(self, memory.restored, memory.newest);
+  note_restored(st, memory.restored, memory.newest);
   st.all_restored = memory.all_restored;
   env->shared.write().settled.take({0, st.all_restored});
   env->shared.write().founding = memory.founding;
@@ -353,82 +324,79 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.held->review();
   self->send(self, tick{});
   return behavior_of<handoff_messages>(
-      [self](tick) {
-        auto& s = self->state;
-        s.sessions.begin_round();
-        s.points.forget_unused();
-        look_for_delays(self);
-        s.sessions.probe_stuck();
-        s.status.tell_progress();
-        s.sessions.tell_refills();
-        tell_bootstraps(self);
-        s.status.tell_who_is_missed();
-        s.rounds.ask_for_reports(!s.status.all_complete() || s.ring->job.has_value());
-        weigh_load(self);
-        s.scrubs.begin_scrub_if_due();
-        self->delayed_send(self, s.env->config.sync.interval, tick{});
+      [&st](tick) {
+        st.sessions.begin_round();
+        st.points.forget_unused();
+        look_for_delays(st);
+        st.sessions.probe_stuck();
+        st.status.tell_progress();
+        st.sessions.tell_refills();
+        tell_bootstraps(st);
+        st.status.tell_who_is_missed();
+        st.rounds.ask_for_reports(!st.status.all_complete() || st.ring->job.has_value());
+        weigh_load(st);
+        st.scrubs.begin_scrub_if_due();
+        st.self->delayed_send(st.self, st.env->config.sync.interval, tick{});
       },
-      [self](shard_report& report) { on_report(self, report); }, [self](const sync_state& x) { on_state(self, x); },
-      [self](const sync_resend& x) {
-        auto found = self->state.peers.find(x.from);
-        if (!self->state.env->speaks.include(x.version) || found == self->state.peers.end())
+      [&st](shard_report& report) { on_report(st, report); }, [&st](const sync_state& x) { on_state(st, x); },
+      [&st](const sync_resend& x) {
+        auto found = st.peers.find(x.from);
+        if (!st.env->speaks.include(x.version) || found == st.peers.end())
           return;
-        self->state.planner->tell_all(x.from);
+        st.planner->tell_all(x.from);
         // The state may take several messages, each of which can cause another request. Those wait for the next round.
         if (!std::exchange(found->second.resent, true))
-          tell(self, x.from, found->second);
+          tell(st, x.from, found->second);
       },
-      [self](const sync_hurry& x) {
-        if (self->state.env->speaks.include(x.version))
-          self->state.rounds.ask_for_reports();
+      [&st](const sync_hurry& x) {
+        if (st.env->speaks.include(x.version))
+          st.rounds.ask_for_reports();
       },
-      [self](const foreground_load& x) { self->state.load.took.add(x.took); },
-      [self](replica_batch& x) { self->state.held->add_deltas(std::move(x)); },
+      [&st](const foreground_load& x) { st.load.took.add(x.took); },
+      [&st](replica_batch& x) { st.held->add_deltas(std::move(x)); },
       [](const answer_batch&) {}, // Catch-up fetches a held delta again if the replica has refused it.
       [](const resume_session& x) { x.next(); },
-      [self](repair_wanted& wanted) { self->state.repairs.want_repair(std::move(wanted)); },
-      [self](const peer_linked& x) { on_linked(self, x); },
-      [self](const peer_unlinked& x) {
-        self->state.replicas.erase(x.node);
-        self->state.peers.erase(x.node);
-        self->state.planner->unlinked(x.node);
-        self->state.absences->on_liveness(x.node, false);
-        self->state.backlog.on_down(x.node);
-        self->state.sessions.stop_waiting_for(x.node);
+      [&st](repair_wanted& wanted) { st.repairs.want_repair(std::move(wanted)); },
+      [&st](const peer_linked& x) { on_linked(st, x); },
+      [&st](const peer_unlinked& x) {
+        st.replicas.erase(x.node);
+        st.peers.erase(x.node);
+        st.planner->unlinked(x.node);
+        st.absences->on_liveness(x.node, false);
+        st.backlog.on_down(x.node);
+        st.sessions.stop_waiting_for(x.node);
       },
-      [self](const peer_liveness& x) { on_liveness(self, x); },
-      [self](const peer_time& x) {
-        self->state.times[x.node] = x.time;
-        self->state.planner->set_round_trip(x.node, x.round_trip);
+      [&st](const peer_liveness& x) { on_liveness(st, x); },
+      [&st](const peer_time& x) {
+        st.times[x.node] = x.time;
+        st.planner->set_round_trip(x.node, x.round_trip);
       },
-      [self](const ring_published& x) {
-        auto& s = self->state;
-        s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());
-        s.ring = x.ring;
-        s.planner->on_ring(x.ring);
-        s.absences->publish();
-        s.held->on_ring();
-        s.sessions.forget_due_refills();
-        self->state.rounds.ask_for_reports();
+      [&st](const ring_published& x) {
+        st.ring_manager = caf::actor_cast<caf::actor>(st.self->current_sender());
+        st.ring = x.ring;
+        st.planner->on_ring(x.ring);
+        st.absences->publish();
+        st.held->on_ring();
+        st.sessions.forget_due_refills();
+        st.rounds.ask_for_reports();
       },
-      [self](stats_request) {
-        const auto& s = self->state;
-        auto all = s.status.statistics();
-        all.backlog = s.backlog.report(s.mirror());
-        s.repairs.count(all.counters);
-        s.sessions.count(all.counters);
-        s.scrubs.count(all.counters);
+      [&st](stats_request) {
+        auto all = st.status.statistics();
+        all.backlog = st.backlog.report(st.mirror());
+        st.repairs.count(all.counters);
+        st.sessions.count(all.counters);
+        st.scrubs.count(all.counters);
         return all;
       },
-      [self](const vnode_query& x) {
-        vnode_standings result{standings(self->state.mirror(), x.vnode), {}};
-        for (const auto& [node, heard] : self->state.heard)
-          result.told[node] = std::chrono::duration_cast<std::chrono::milliseconds>(self->clock().now() - heard);
+      [&st](const vnode_query& x) {
+        vnode_standings result{standings(st.mirror(), x.vnode), {}};
+        for (const auto& [node, heard] : st.heard)
+          result.told[node] = std::chrono::duration_cast<std::chrono::milliseconds>(st.now() - heard);
         return result;
       },
-      [self](const repair_query& x) { self->state.scrubs.answer_repair(x); },
-      [self](const sync_point_query& x) { self->state.points.answer(x); },
-      [self](stop_request) { self->quit(caf::exit_reason::user_shutdown); });
+      [&st](const repair_query& x) { st.scrubs.answer_repair(x); },
+      [&st](const sync_point_query& x) { st.points.answer(x); },
+      [&st](stop_request) { st.self->quit(caf::exit_reason::user_shutdown); });
 }
 
 } // namespace

@@ -96,8 +96,7 @@ template <class Reply, class Request>
 void held_writes::ask_replica(Request request) {
   auto vnode = request.vnode();
   request.version = ctx_.spoken_with(ctx_.env->self);
-  ctx_.self
-      ->request(*ctx_.replica_of(ctx_.env->self, vnode.partition), late_after(ctx_.env->config), std::move(request))
+  ctx_.self->request(ctx_.own_replica_of(vnode), late_after(ctx_.env->config), std::move(request))
       .then([this, vnode](const Reply& reply) { apply_next(vnode, reply.clock); },
             [this, vnode](const caf::error& e) {
               applying_.erase(vnode);
@@ -126,9 +125,9 @@ void held_writes::apply_deltas(uint64_t epoch, std::vector<replica_op> deltas) c
   if (deltas.empty())
     return;
   auto self = ctx_.env->self;
-  const auto* replica = ctx_.replica_of(self, deltas.front().partition);
-  ctx_.self->send(*replica, replica_batch{ctx_.spoken_with(self), epoch, self, ctx_.now().time_since_epoch().count(),
-                                          std::move(deltas)});
+  const auto& replica = ctx_.own_replica_of(deltas.front().vnode());
+  ctx_.self->send(replica, replica_batch{ctx_.spoken_with(self), epoch, self, ctx_.now().time_since_epoch().count(),
+                                         std::move(deltas)});
 }
 
 } // namespace crema

@@ -34,11 +34,6 @@ void read_repairs::step(const job& j, node_id to, Request request, Next next) {
       .then([next](const Reply& reply) { next(reply); }, [this, j](const caf::error& e) { finish(j, text_of(e)); });
 }
 
-/// The newest known time of the node's monotonic clock, for page_message::heard.
-int64_t read_repairs::heard_of(node_id node) {
-  return node == ctx_.env->self ? ctx_.now().time_since_epoch().count() : ctx_.times[node];
-}
-
 void read_repairs::run(const job& j) {
   auto epoch = ctx_.ring->epoch;
   step<clock_reply>(
@@ -53,7 +48,8 @@ void read_repairs::run(const job& j) {
           if (ctx_.now() - asked > step_timeout)
             return finish(j, "an answer from before a standstill");
           auto sent = page;
-          sent.heard = heard_of(j.what.stale);
+          sent.heard =
+              j.what.stale == ctx_.env->self ? ctx_.now().time_since_epoch().count() : ctx_.times[j.what.stale];
           bytes_read_repaired_ += page.bytes();
           step<page_applied>(j, j.what.stale, std::move(sent),
                              [this, j, bytes = page.bytes()](const page_applied& applied) {

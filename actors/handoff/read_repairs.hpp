@@ -37,7 +37,6 @@ private:
   void finish(const job& done, const std::string& error, size_t bytes = 0);
   template <class Reply, class Request, class Next>
   void step(const job& j, node_id to, Request request, Next next);
-  int64_t heard_of(node_id node);
   void run(const job& j);
   void run_next();
 

@@ -277,7 +277,7 @@ void scrubber::compare_at_primary(const scrub_ptr& x, const std::string& after, 
     job_.repaired += compared.wrong.size();
     end_range(x, {compared.keys, compared.bytes, compared.wrong.size(), 0, {}, compared.to});
   };
-  ctx_.self->request(*ctx_.replica_of(ctx_.env->self, x->vnode.partition), patience, partition_check{x->vnode, after})
+  ctx_.self->request(ctx_.own_replica_of(x->vnode), patience, partition_check{x->vnode, after})
       .then(on_compared, [give_up](const caf::error&) { give_up(); });
 }
 

@@ -59,6 +59,7 @@ struct sync_context {
   }
 
   const std::vector<caf::actor>& own_replicas() const { return replicas.at(env->self); }
+  const caf::actor& own_replica_of(vnode_id vnode) const { return *replica_of(env->self, vnode.partition); }
   /// Null if the node is not linked.
   const caf::actor* replica_of(node_id node, partition_id partition) const;
   /// The version of messages to a linked node, or to this one.

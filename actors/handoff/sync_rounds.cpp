@@ -8,15 +8,10 @@ namespace crema {
 
 namespace {
 
-vnode_state_note to_wire(const protocol::vnode_note& note, uint16_t version) {
-  auto state = note.damaged() && version < first_with_damaged_vnodes ? protocol::vnode_state::filling : note.state;
-  return {note.id.bucket,
-          note.id.partition,
-          static_cast<uint8_t>(note.role),
-          static_cast<uint8_t>(state),
-          note.clock.encode(),
-          note.bootstrapped_with_you,
-          note.copying};
+vnode_state_note to_wire(const protocol::vnode_note& x, uint16_t version) {
+  auto known = x.damaged() && version < first_with_damaged_vnodes ? protocol::vnode_state::filling : x.state;
+  auto role = static_cast<uint8_t>(x.role), state = static_cast<uint8_t>(known);
+  return {x.id.bucket, x.id.partition, role, state, x.clock.encode(), x.bootstrapped_with_you, x.copying};
 }
 
 } // namespace

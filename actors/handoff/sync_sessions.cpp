@@ -35,7 +35,7 @@ void sync_sessions::finish(const session_ptr& s, const std::string& error) {
   refilling_.erase(s->vnode);
   resting_.insert(s->vnode);
   if (s->filling)
-    ctx_.self->send(*ctx_.replica_of(ctx_.env->self, s->vnode.partition), fill_abandon{s->vnode});
+    ctx_.self->send(ctx_.own_replica_of(s->vnode), fill_abandon{s->vnode});
   if (!error.empty()) {
     ++sessions_failed_;
     ctx_.planner->failed(s->vnode);
@@ -47,15 +47,12 @@ void sync_sessions::finish(const session_ptr& s, const std::string& error) {
   ctx_.soon([this] { start_sessions(); }); // There is room for the next one.
 }
 
-/// False if the source is gone or no longer holds the vnode. It then sends no more pages, and may never answer again.
-bool sync_sessions::may_still_give(const sync_session& s) {
-  const auto* member = ctx_.ring->find(s.from);
-  return member != nullptr && member->state != protocol::member_state::gone && ctx_.mirror().holds(s.from, s.vnode);
-}
-
-/// A refill in progress retries its page a few times. Any other session ends, and the next plan starts it again.
+/// A refill in progress retries its page a few times, unless the source is gone or no longer holds the vnode, and so
+/// may never answer. Any other session ends, and the next plan starts it again.
 void sync_sessions::give_up_or_wait(const session_ptr& s, const std::string& why) {
-  if (!s->filling || s->tries >= fill_tries_max() || !may_still_give(*s))
+  const auto* source = ctx_.ring->find(s->from);
+  if (!s->filling || s->tries >= fill_tries_max() || source == nullptr ||
+      source->state == protocol::member_state::gone || !ctx_.mirror().holds(s->from, s->vnode))
     return finish(s, why);
   leave_window(*s);
   ++s->tries;
@@ -294,19 +291,13 @@ void sync_sessions::begin_round() {
     s->boost.on_round(s->asked_bytes, source_of(s->from).window->is_congested());
 }
 
-/// True if a page from this peer was recently stuck. It then gets one session at a time, as each page delays the
-/// others.
-bool sync_sessions::was_stuck(node_id from) {
+/// True if a new session with this source must wait, because one is stuck. For a while afterwards the source gets one
+/// session at a time, as each page delays the others.
+bool sync_sessions::is_busy(node_id from) const {
   auto peer = ctx_.peers.find(from);
-  return peer != ctx_.peers.end() && peer->second.stuck && ctx_.now() - *peer->second.stuck < stuck_remembered;
-}
-
-/// True if a new session with this source must wait: one is stuck, or one runs and a page was recently stuck.
-bool sync_sessions::is_busy(node_id from) {
-  const auto& sessions = sessions_;
-  auto one_at_a_time = was_stuck(from);
-  return std::any_of(sessions.begin(), sessions.end(),
-                     [&](const auto& x) { return x.second->from == from && (one_at_a_time || x.second->stuck); });
+  auto was_stuck = peer != ctx_.peers.end() && peer->second.stuck && ctx_.now() < *peer->second.stuck + stuck_memory;
+  return std::any_of(sessions_.begin(), sessions_.end(),
+                     [&](const auto& x) { return x.second->from == from && (was_stuck || x.second->stuck); });
 }
 
 /// Null: the vnode has a session, had one since the last round, or is taking the writes that were held back.

@@ -28,7 +28,7 @@ public:
   static constexpr uint32_t page_bytes_part = 4, pages_per_s = 256, page_bytes_least = 4 * 1024;
   /// A page is given up after this, even if its source has answered no probe.
   static constexpr std::chrono::seconds page_timeout_max{600};
-  static constexpr std::chrono::seconds stuck_remembered{60}; ///< How long a stuck page limits a source to one session.
+  static constexpr std::chrono::seconds stuck_memory{60}; ///< How long a stuck page limits a source to one session.
 
   sync_sessions(sync_context& context, sync_rounds& rounds) : ctx_(context), rounds_(rounds) {}
 
@@ -66,7 +66,6 @@ private:
   void confirm_page(sync_session& s, size_t bytes);
   void leave_window(sync_session& s);
   void finish(const session_ptr& s, const std::string& error);
-  bool may_still_give(const sync_session& s);
   void give_up_or_wait(const session_ptr& s, const std::string& why);
   void no_answer(const session_ptr& s, const std::string& why);
   void probe(const session_ptr& s);
@@ -80,8 +79,7 @@ private:
   void hold_page(const session_ptr& s, page_message page);
   void store_part(const session_ptr& s, const fill_page& page);
   void fetch_part(const session_ptr& s);
-  bool was_stuck(node_id from);
-  bool is_busy(node_id from);
+  bool is_busy(node_id from) const;
   session_ptr open_session(vnode_id vnode, node_id from);
   void start_catch_up(const protocol::catch_up_task& task);
   void start_refill(const protocol::refill_task& task);

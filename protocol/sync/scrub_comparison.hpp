@@ -49,17 +49,7 @@ public:
   static constexpr size_t shortened_max = 32;
   static constexpr size_t tries_max = 4; ///< Readings of a range in which writes may explain the differences.
 
-  enum class step : uint8_t {
-    hash_here,
-    hash_others,
-    list_all,
-    wait,
-    read_all,
-    repair,
-    range_done,
-    give_up,
-    no_owners
-  };
+  enum class step { hash_here, hash_others, list_all, wait, read_all, repair, range_done, give_up, no_owners };
   struct repair {
     std::string key;
     uint64_t held = 0; ///< The hash of what is to be replaced.

@@ -23,22 +23,15 @@ void sync_backlog::on_round(node_id peer, uint64_t answers, uint64_t epoch) {
     found->second = {found->second.asked, answers, epoch};
 }
 
-std::optional<clocks_by_vnode> sync_backlog::measure(const sync_mirror& mirror) const {
-  if (std::any_of(up_.begin(), up_.end(), [](const auto& x) { return x.second.answered <= x.second.asked; }))
-    return std::nullopt;
-  auto goal = own_clocks(mirror);
-  for (auto& [vnode, clock] : goal)
-    for (const auto& peer : up_)
-      if (const auto* note = mirror.mirrored(peer.first, vnode); note != nullptr && note->gives())
-        clock.join(note->clock);
-  return goal;
-}
-
 void sync_backlog::update(const sync_mirror& mirror) {
-  if (!goal_)
-    goal_ = measure(mirror);
-  if (!goal_)
-    return;
+  if (!goal_) {
+    if (std::any_of(up_.begin(), up_.end(), [](const auto& x) { return x.second.answered <= x.second.asked; }))
+      return;
+    for (auto& [vnode, clock] : goal_.emplace(own_clocks(mirror)))
+      for (const auto& peer : up_)
+        if (const auto* note = mirror.mirrored(peer.first, vnode); note != nullptr && note->gives())
+          clock.join(note->clock);
+  }
   auto& goal = *goal_;
   for (auto x = goal.begin(); x != goal.end();) // Peers report only on the vnodes that this node still has.
     x = mirror.own.count(x->first) == 0 ? goal.erase(x) : std::next(x);

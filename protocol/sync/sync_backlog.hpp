@@ -34,7 +34,6 @@ private:
   struct peer_round {
     uint64_t asked = 0, answered = 0, epoch = 0;
   };
-  std::optional<clocks_by_vnode> measure(const sync_mirror& mirror) const;
 
   std::map<node_id, peer_round> up_;
   std::optional<clocks_by_vnode> goal_; // Emptied when it is reached.

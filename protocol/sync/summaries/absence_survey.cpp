@@ -8,11 +8,6 @@ namespace crema::protocol {
 
 namespace {
 
-const bucket* causal_bucket_of(const ring& now, vnode_id vnode) {
-  const auto* found = now.find_bucket(vnode.bucket);
-  return found != nullptr && found->has_sessions() && vnode.partition < now.partitions() ? found : nullptr;
-}
-
 /// A vacated member that still owns causal vnodes can serve them, so sessions must remember what it lacks.
 bool keeps_causal_rows(const ring& now) {
   return std::any_of(now.buckets.begin(), now.buckets.end(),
@@ -88,13 +83,12 @@ absence_note absence_survey::survey(const sync_mirror& mirror) {
   ++rounds_;
   for (const auto& own : mirror.own) {
     auto vnode = own.first;
-    const auto* b = causal_bucket_of(now, vnode);
-    if (b == nullptr || !now.holds(self_, vnode.partition, *b))
+    if (!mirror.is_causal(vnode) || !mirror.holds(self_, vnode))
       continue;
     auto clock = own.second.clock;
     if (news_.level != 0)
       news_.level = std::min(news_.level, reports_.level({now, self_, vnode, clock}));
-    auto holders = now.holders_of(vnode.partition, *b);
+    auto holders = mirror.holders_of(vnode);
     auto meets = [&](node_id holder) {
       if (holder == self_ || !here.contains(holder))
         return true;
@@ -105,7 +99,8 @@ absence_note absence_survey::survey(const sync_mirror& mirror) {
       clock.meet(theirs->clock);
       return true;
     };
-    auto has_former_owners = !now.joint(vnode.partition, *b) && !now.also_written(vnode.partition, *b).empty();
+    const auto& b = mirror.bucket_of(vnode);
+    auto has_former_owners = !now.joint(vnode.partition, b) && !now.also_written(vnode.partition, b).empty();
     if (has_former_owners || !std::all_of(holders.begin(), holders.end(), meets) || clock.empty())
       continue;
     auto list = here.count_in(holders) == holders.size() ? &absence_note::everywhere : &absence_note::present;
@@ -120,13 +115,10 @@ absence_note absence_survey::survey(const sync_mirror& mirror) {
   return all;
 }
 
-absence_note absence_survey::note_for(const ring& now, node_id peer) const {
+absence_note absence_survey::note_for(const sync_mirror& mirror, node_id peer) const {
   auto note = news_;
   note.has_doubts = !shards_in_doubt_.empty();
-  auto finds_it_too = [&](const auto& x) {
-    const auto* b = causal_bucket_of(now, x.first);
-    return b == nullptr || now.holds(peer, x.first.partition, *b);
-  };
+  auto finds_it_too = [&](const auto& x) { return !mirror.is_causal(x.first) || mirror.holds(peer, x.first); };
   for (auto* list : {&note.everywhere, &note.present})
     list->erase(std::remove_if(list->begin(), list->end(), finds_it_too), list->end());
   return note;

@@ -27,7 +27,7 @@ public:
   node_set present(const ring& now) const;
   /// Returns all findings about this node's vnodes, and selects those that note_for() passes on.
   absence_note survey(const sync_mirror& mirror);
-  absence_note note_for(const ring& now, node_id peer) const;
+  absence_note note_for(const sync_mirror& mirror, node_id peer) const;
   /// Every owner has all that any other owner had at this time. 0 unless a member is vacated.
   timestamp common_level(const ring& now) const;
   void pin_reports(node_id peer) { reports_.pin(peer); }
