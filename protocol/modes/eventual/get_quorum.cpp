@@ -182,6 +182,10 @@ std::optional<node_id> get_quorum::answering_owner() const {
   return i != nodes_.end() ? std::optional{i->id} : std::nullopt;
 }
 
+bool get_quorum::is_owner(node_id id) const {
+  return std::any_of(nodes_.begin(), nodes_.end(), [id](const node& x) { return x.id == id && x.owner; });
+}
+
 bool get_quorum::has_owner_to_ask() const {
   return std::any_of(nodes_.begin(), nodes_.end(),
                      [](const node& x) { return x.owner && x.usable() && x.wanted == asked::nothing; });

@@ -104,6 +104,7 @@ public:
   bool done() const;
   uint32_t required() const { return required_; }
   uint32_t answered() const;
+  bool is_owner(node_id id) const;
   /// The first owner that has answered, with an object or a digest.
   std::optional<node_id> answering_owner() const;
   /// The objects that have arrived.

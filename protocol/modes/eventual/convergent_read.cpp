@@ -1,0 +1,102 @@
+#include "protocol/modes/eventual/convergent_read.hpp"
+
+#include "base/tunable.hpp"
+#include "protocol/convergent/copies.hpp"
+#include "protocol/convergent/read.hpp"
+#include "protocol/convergent/summary.hpp"
+#include "protocol/convergent/upkeep.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+namespace {
+
+/// For answers without periods: true if a run is live in the join although one replica seems to have collected it. Then
+/// another answer dates from before the reset, and the join would revive removed increments. The run cannot simply be
+/// dropped, because a context may also name increments that are still on their way to its replica.
+bool may_revive_run(std::string_view joined, const std::vector<std::string_view>& answers) {
+  auto differs = [joined](std::string_view answer) { return answer != joined && !convergent::uses_periods(answer); };
+  auto first = answers.size() > 1 ? std::find_if(answers.begin(), answers.end(), differs) : answers.end();
+  if (first == answers.end() || !convergent::may_have_runs(joined))
+    return false;
+  return std::any_of(first, answers.end(), [joined](std::string_view answer) {
+    auto context = answer != joined ? convergent::context_of(answer) : std::nullopt;
+    auto kept = context ? convergent::without_collected(joined, answer, *context) : std::nullopt;
+    return kept && kept->size() < joined.size() && convergent::digest(*kept) != convergent::digest(joined);
+  });
+}
+
+bool is_of_large_key(std::string_view answer) {
+  return convergent::summary::decode(convergent::slot_reader{answer}.head().summary).is_large;
+}
+
+} // namespace
+
+convergent_read::verdict convergent_read::judge(std::string_view joined, const get_quorum& read, bool in_foreground,
+                                                uint64_t now_ms) {
+  auto answers = read.objects();
+  std::optional<std::string> leading;
+  if (!reads_whole_ && !convergent::is_sufficient(joined, now_ms)) {
+    if (!search_)
+      search_ = {convergent::writes_known_to(answers)};
+    leading = convergent::leading_answer(answers, search_->needed);
+    auto senders = read.senders();
+    if (auto at = std::find(senders.begin(), senders.end(), search_->repaired); at != senders.end())
+      leading = answers[static_cast<size_t>(at - senders.begin())];
+    if (in_foreground || !leading || !convergent::is_sufficient(*leading, now_ms))
+      return look_for_leader(*search_, read, in_foreground);
+  }
+  // All owners have a reset before one collects it, so new answers agree. A missing increment may take much longer.
+  constexpr uint32_t rereads_max = 3;
+  if (rereads_ < rereads_max &&
+      (std::exchange(has_revived_run_, false) || may_revive_run(leading ? *leading : joined, answers))) {
+    ++rereads_;
+    return {action::reread};
+  }
+  search_.reset();
+  return {action::use, false, std::move(leading)};
+}
+
+/// On a busy key the missing writes are on their way, so the next round usually finds a replica that has them. If not,
+/// the owner that lacks the fewest writes is repaired.
+convergent_read::verdict convergent_read::look_for_leader(search& x, const get_quorum& read, bool in_foreground) {
+  constexpr tunable<uint32_t> rounds_before_repair{3, 1, 2};
+  auto answers = read.objects();
+  auto senders = read.senders();
+  auto is_large = std::any_of(answers.begin(), answers.end(), is_of_large_key);
+  if (++x.rounds == rounds_before_repair() && is_large && !in_foreground && senders.size() > 1) {
+    auto fewest = UINT64_MAX;
+    for (size_t i = 0; i < senders.size(); ++i)
+      if (auto lacks = count(x.needed.missing_from(convergent::writes_known_to({answers[i]})));
+          read.is_owner(senders[i]) && lacks < fewest) {
+        fewest = lacks;
+        x.repaired = senders[i];
+      }
+    if (x.repaired) {
+      x.sources = {senders.begin(), senders.end()};
+      x.sources.erase(*x.repaired);
+      return {action::repair, is_large};
+    }
+  }
+  reads_whole_ = !is_large || x.rounds > 2 * rounds_before_repair();
+  return {action::search, is_large};
+}
+
+void convergent_read::before_repair(const get_quorum& read) {
+  auto answers = read.objects();
+  for (auto one : answers)
+    has_revived_run_ = has_revived_run_ || may_revive_run(one, answers);
+}
+
+bool convergent_read::on_leader_repaired(node_id stale, node_id source, bool done) {
+  if (!search_ || search_->repaired != stale || search_->sources.erase(source) == 0)
+    return false;
+  if (!done) {
+    search_->repaired.reset();
+    search_->sources.clear();
+  }
+  return search_->sources.empty();
+}
+
+} // namespace crema::protocol
