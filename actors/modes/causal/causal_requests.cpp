@@ -1,12 +1,6 @@
 #include "actors/modes/causal/causal_requests.hpp"
 
-#include "actors/modes/causal/causal_operation.hpp"
-
 namespace crema {
-
-std::unique_ptr<operation> causal_requests::begin(request_state t) {
-  return std::make_unique<causal_operation>(context_, std::move(t), counts_, session_counts_);
-}
 
 void causal_requests::count(std::map<std::string, uint64_t>& counters) const {
   eventual_requests::count(counters);

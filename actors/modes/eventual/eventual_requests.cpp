@@ -1,6 +1,6 @@
 #include "actors/modes/eventual/eventual_requests.hpp"
 
-#include "actors/modes/eventual/eventual_operation.hpp"
+#include "actors/modes/eventual/leaderless_operation.hpp"
 
 #include <algorithm>
 
@@ -13,7 +13,7 @@ constexpr const char* role_owner = "owner";
 } // namespace
 
 std::unique_ptr<operation> eventual_requests::begin(request_state t) {
-  return std::make_unique<eventual_operation>(context_, std::move(t), counts_);
+  return std::make_unique<leaderless_operation>(context_, std::move(t), counts_);
 }
 
 std::vector<explanation::fields> eventual_requests::explain_nodes(const protocol::bucket& bucket,

@@ -6,7 +6,7 @@
 
 namespace crema {
 
-class eventual_operation;
+class leaderless_operation;
 class plan_queue;
 
 class eventual_requests : public request_mode {
@@ -27,7 +27,7 @@ public:
     std::shared_ptr<plan_queue> plans; ///< Created for the first large write to a crdt bucket.
     protocol::monotonic planned_at{};
     size_t planned_bytes = 0; ///< The size of the crdt writes whose reads ended in the event at `planned_at`.
-    std::vector<std::weak_ptr<const eventual_operation*>> removals; ///< The requests that remove many counters.
+    std::vector<std::weak_ptr<const operation*>> removals; ///< The requests that remove many counters.
   };
 
 protected:

@@ -1,5 +1,5 @@
 // More reads than the disk can serve before their deadline.
-#include "actors/modes/eventual/eventual_operation.hpp"
+#include "actors/modes/eventual/read_phase.hpp"
 #include "actors/replica/shard.hpp"
 #include "storage/memory_store.hpp"
 #include "tests/actors/coordinator/request_table_fixture.hpp"
@@ -95,7 +95,7 @@ TEST_F(SlowDisk, DelaysAWriteThatReadsFirst) {
 
 TEST_F(SlowDisk, MakesTheClientHearBusyWhenTheWaitIsOver) {
   ask(1, client_request::kind::get);
-  for (int i = 0; i < 2 * eventual_operation::disk_wait_timeouts; ++i) {
+  for (int i = 0; i < 2 * read_phase::disk_wait_timeouts; ++i) {
     ASSERT_TRUE(port.replies[1].empty());
     pass(env->config.read_timeout / 2);
     answer_round(errc::busy);

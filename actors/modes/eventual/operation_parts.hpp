@@ -1,0 +1,97 @@
+// The base of the parts of a leaderless_operation, and the interfaces of the two rules that plug into it.
+#pragma once
+
+#include "actors/modes/eventual/eventual_requests.hpp"
+
+namespace crema {
+
+/// A part names the next step, and the operation takes it once the quorum machine, which it replaces, has returned.
+enum class next_step : uint8_t { wait, read_again, begin_write };
+
+class operation_part {
+public:
+  operation_part(leaderless_operation& op, eventual_requests::counts& counts) : op_(op), counts_(counts) {}
+
+protected:
+  inline operation_context& context() const;
+  inline client_request& request() const;
+  /// Has `stale` copy the key from `source`. @param is_awaited on_repaired() reports the end.
+  void ask_for_repair(node_id stale, node_id source, bool is_awaited = false);
+
+  leaderless_operation& op_;
+  eventual_requests::counts& counts_;
+};
+
+/// Decides what a request makes of the object that it reads, what it writes, and what it replies.
+class value_rule {
+public:
+  virtual ~value_rule() = default;
+  virtual result<void> start() { return {}; }
+
+  /// Selects the part of the object that a replica is to read.
+  virtual void prepare_read(replica_op& /*op*/) const {}
+  /// True if the owners are asked for objects in place of digests.
+  virtual bool needs_each_object() const { return false; }
+  /// Receives the result of the read quorum.
+  virtual result<next_step> after_read(const std::string& object) = 0;
+  /// @returns nothing if the read quorum is to handle the end of this repair.
+  virtual std::optional<next_step> on_repaired(const repair_done& /*ended*/) { return std::nullopt; }
+  virtual void before_reading_again() {}
+
+  /// True if the write needs room on the disk.
+  virtual bool adds_data() const = 0;
+  /// Makes the write replace these versions as well as those that it reads. They count as existing values.
+  virtual void also_replace(const protocol::dot_clock& /*writes*/) {}
+  virtual void prepare_put(node_id to, replica_op& op) = 0;
+  virtual void prepare_delta(node_id /*to*/, replica_op& /*op*/) const {}
+  /// @returns nothing if the write quorum is to handle this answer.
+  virtual std::optional<result<next_step>> on_write_answer(node_id, replica_answer&) { return std::nullopt; }
+  virtual void after_write(dot given) = 0;
+  /// The last dot source that lacked a cause of the write, which then started over.
+  virtual std::optional<node_id> lagging_dot_source() const { return std::nullopt; }
+
+  /// True if the write is one step of a long removal, so that another read follows it.
+  virtual bool is_step() const { return false; }
+  virtual bool has_removed_part() const { return false; }
+  /// True while long work on a large key keeps the deadlines from ending the request.
+  virtual bool is_patient() const { return false; }
+  virtual result<next_step> on_reminder() { return next_step::wait; }
+  /// These two return true if the rule has handled the event.
+  virtual bool on_progress() { return false; }
+  virtual bool on_deadline() { return false; }
+};
+
+std::unique_ptr<value_rule> make_amend_rule(const operation_part& part);
+std::unique_ptr<value_rule> make_convergent_rule(const operation_part& part);
+
+/// Adds the guarantees of a client's session (actors/modes/causal). This base adds none. A function named takes_...
+/// is called before the operation handles the event, and returns true if the operation is not to handle it.
+class session_rule {
+public:
+  virtual ~session_rule() = default;
+  virtual bool takes_start() { return false; }
+  virtual bool takes_put(node_id /*to*/) { return false; }
+  virtual bool takes_answer(const replica_answer& /*answer*/) { return false; }
+  virtual bool takes_failed_read() { return false; }
+  virtual bool takes_reply(client_reply& /*r*/) { return false; }
+  virtual bool takes_ring() { return false; }
+  virtual bool takes_deadline() { return false; }
+
+  /// Adds the session's fields to a message before it is sent.
+  virtual void prepare(replica_op& /*op*/) {}
+  virtual void before_read_answer(node_id /*from*/, const replica_answer& /*answer*/) {}
+  virtual void before_write_answer(node_id /*from*/, const replica_answer& /*answer*/) {}
+  virtual void before_loss(node_id /*node*/) {}
+  /// Receives the object that the value rule has accepted as the result of the read.
+  virtual void on_object(const std::string& /*object*/) {}
+  /// Called after an answer to the write, a lost node or a new ring.
+  virtual void after_quorum_event() {}
+  virtual void after_reminder() {}
+  virtual void after_deadline() {}
+
+  virtual bool is_outdated(const protocol::ring& /*ring*/) const { return false; }
+  virtual timestamp latest() const { return 0; }
+  virtual void explain(explanation::fields& /*summary*/) const {}
+};
+
+} // namespace crema
