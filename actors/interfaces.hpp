@@ -86,7 +86,7 @@ using gossiper_messages =
 /// to the other actors when all replicas have taken the ring. The ring of epoch 1 comes from the configuration.
 using ring_manager_messages =
     accepts<ring_message,   // From peers' ring managers.
-            ring_taken,     // From replicas.
+            ring_taken,     // From replicas and the root.
             ring_wanted,    // From coordinators and replicas.
             roles_wanted,   // From replicas and the gossiper.
             sharding_wanted, // From replicas.

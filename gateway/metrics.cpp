@@ -69,7 +69,7 @@ std::vector<MetricFamily> collect_metrics(resp::environment& env) {
   add("crema_clients_blocked", "Clients that wait in a blocking command", env.counters.blocked, MetricType::Gauge);
   add("crema_clients_tracking", "Clients that get invalidations", env.tracking.clients, MetricType::Gauge);
   add("crema_tracked_keys", "Keys that these clients may have cached", env.tracking.keys, MetricType::Gauge);
-  add("crema_clients_max", "So many may connect", env.opts().max_clients, MetricType::Gauge);
+  add("crema_clients_max", "So many may connect", env.max_clients, MetricType::Gauge);
   add("crema_clients_accepted_total", "RESP connections accepted so far", env.counters.accepted);
   add("crema_clients_rejected_total", "RESP connections beyond max_clients", env.counters.rejected);
   add("crema_clients_too_slow_total", "Subscribers and other clients that were disconnected for unread messages",

@@ -181,7 +181,9 @@ struct topology_order {
     force, ///< Removes the members in `changes` without a majority.
     drain, ///< Sends this node's clients to other nodes, until `undrain` or a restart.
     undrain,
-    users, ///< Changes users or settings on all nodes.
+    users,   ///< Changes users or settings on all nodes.
+    confirm, ///< Reports an epoch that contains every change that was agreed before the order.
+    spread,  ///< Waits until this node's epoch holds for the clients of every node that it hears.
   };
   kind what = kind::show;
   std::vector<protocol::topology_change> changes; ///< plan, force

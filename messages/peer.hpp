@@ -121,6 +121,11 @@ enum class ring_note : uint8_t {
   /// A coordinator's request for the agreed ring, or the answer. `number` is the sender's epoch, and the answer's
   /// `value` is its ring.
   borrowed_ring = 103,
+  /// Asks for a roll_report, and for further ones until the receiver has applied the epoch `number`. Since version 32.
+  /// `attempt_round` numbers the call.
+  roll_call = 104,
+  /// A protocol::roll_calls::report, whose fields are `attempt_round`, `number`, `accepted_round` and `directory`.
+  roll_report = 105,
 };
 
 /// Ring manager -> ring manager: protocol::agreement_message, about the ring.

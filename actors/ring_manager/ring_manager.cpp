@@ -123,6 +123,7 @@ void settle(ring_manager_self self) {
       st.env->log->debug("{}: {}", order.what, json_text(told));
   }
   st.publisher.publish_if_taken(*self, st.newest);
+  advance_roll_calls(st);
   propose_users(self);
   propose_first_roles(self);
   if (st.news) // A node alone has decided at once.
@@ -325,6 +326,10 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
           on_roles_note(self, x);
           return settle(self);
         }
+        if (x.is(ring_note::roll_call) || x.is(ring_note::roll_report)) {
+          on_roll_call_note(s, x);
+          return settle(self);
+        }
         auto m = from_wire(x);
         if (!m)
           return;
@@ -371,6 +376,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         if (auto peer = s.peers.find(x.node); peer != s.peers.end()) {
           auto collects = peer->second.version >= first_with_one_proposer && !s.env->shared->leases.leaves(x.node);
           s.roles.proposers->on_heartbeat(x.node, {collects, x.reached, s.now()});
+          if (peer->second.version < first_with_roll_calls)
+            note_epoch_of_older_peer(s, x.node, x.epoch);
         }
         if (s.discovery.gossip.reacts_to(x.epoch, s.agreed->number(), s.now()))
           s.agreed->heard_number(x.node, x.epoch, s.now(), s);
@@ -388,6 +395,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         self->state.roles.proposers->on_unlinked(x.node);
         self->state.discovery.peer_epochs.erase(x.node);
         self->state.measured.usage.erase(x.node);
+        self->state.roll_call.calls.on_unlinked(x.node);
+        self->state.roll_call.callers.erase(x.node);
         self->state.sizes->on_unlinked(x.node);
         self->state.vacating.watch->on_unlinked(x.node);
       },

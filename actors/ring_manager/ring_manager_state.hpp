@@ -12,6 +12,7 @@
 #include "protocol/agreement/patched_record.hpp"
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/ring_gossip.hpp"
+#include "protocol/topology/roll_calls.hpp"
 #include "protocol/topology/topology_force.hpp"
 #include "protocol/topology/vacating.hpp"
 
@@ -59,6 +60,27 @@ struct ring_manager_state : protocol::agreement_outbox {
     bool is_blocked = false;
     turn_timer due;
     monotonic_time surveyed{};
+  };
+
+  struct roll_call_state {
+    /// An order of the kind `confirm` or `spread`.
+    struct wait {
+      topology_order::kind what;
+      uint64_t call = 0, epoch = 0;
+      monotonic_time began{};
+      std::function<void(std::string)> answer;
+    };
+    /// A peer that waits until this node has applied `epoch`.
+    struct caller {
+      caf::actor sender;
+      uint16_t version = 0;
+      uint64_t call = 0, epoch = 0;
+      std::optional<uint64_t> told{}; ///< The applied epoch in the last report.
+    };
+    protocol::roll_calls calls;
+    std::vector<wait> waits;
+    monotonic_time called{};
+    std::map<node_id, caller> callers;
   };
 
   /// A commit that has lost an epoch to another proposal, such as a move of primaries.
@@ -109,6 +131,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   pending_orders orders;
   std::vector<deferred_commit> deferred_commits;
   user_order_queue user_orders;
+  roll_call_state roll_call;
   join_candidates candidates;
   role_proposals roles;
   absent_members vacating;
@@ -173,8 +196,21 @@ std::chrono::milliseconds turn(const ring_manager_state& st);
 /// Describes the difference between two rings, for the log.
 std::string describe_change(const protocol::ring& before, const protocol::ring& now);
 
+// ring_roll_calls.cpp: the waits before and after a change of users or settings.
+
+/// Takes an order of the kind `confirm` or `spread`.
+void begin_roll_call(ring_manager_state& st, const topology_query& x);
+/// Takes a peer's call or report.
+void on_roll_call_note(ring_manager_state& st, const ring_message& x);
+/// A peer of an older release answers no call, so its heartbeats take the place of reports.
+void note_epoch_of_older_peer(ring_manager_state& st, node_id peer, uint64_t epoch);
+/// Sends the reports that are due, and answers the orders whose wait has ended.
+void advance_roll_calls(ring_manager_state& st);
+
 // ring_settings.cpp: message versions and stored formats.
 
+/// The names of these members, separated by commas.
+std::string names_of(const ring_manager_state& st, const std::vector<node_id>& nodes);
 std::map<uint16_t, std::set<node_id>> load_upgraded(const storage::store& store);
 /// Updates ring_manager_state::upgraded, in memory and in the store.
 void note_version(ring_manager_state& st, node_id node, uint16_t version);

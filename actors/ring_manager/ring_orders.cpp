@@ -401,6 +401,9 @@ void on_order(ring_manager_self self, topology_query& x) {
   case kind::users:
     st.user_orders.add({x.order.users, x.answer, st.now() + user_order_queue::retry_for});
     return;
+  case kind::confirm:
+  case kind::spread:
+    return begin_roll_call(st, x);
   case kind::drain:
   case kind::undrain:
     return tell(error_json("not an order for the ring manager")); // The node carries it out itself.

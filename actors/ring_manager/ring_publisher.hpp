@@ -20,12 +20,16 @@ public:
     for (const auto& replica : replicas_)
       self.send(replica, ring_published{ring});
   }
-  void on_taken(const caf::actor_addr& replica, uint64_t epoch) {
-    auto& taken = taken_[replica];
+  void on_taken(const caf::actor_addr& receiver, uint64_t epoch) {
+    auto& taken = taken_[receiver];
     taken = std::max(taken, epoch);
   }
+  uint64_t taken_by(const caf::actor& receiver) const {
+    auto found = taken_.find(receiver.address());
+    return found != taken_.end() ? found->second : 0;
+  }
   void publish_if_taken(caf::event_based_actor& self, const protocol::ring_ptr& ring) {
-    auto has_taken = [&](const caf::actor& replica) { return taken_[replica.address()] >= ring->epoch; };
+    auto has_taken = [&](const caf::actor& replica) { return taken_by(replica) >= ring->epoch; };
     if (has_published(ring) || !std::all_of(replicas_.begin(), replicas_.end(), has_taken))
       return;
     published_ = ring;
@@ -36,7 +40,7 @@ public:
 
 private:
   std::vector<caf::actor> replicas_, listeners_;
-  std::map<caf::actor_addr, uint64_t> taken_; // The newest epoch of each replica.
+  std::map<caf::actor_addr, uint64_t> taken_; // The newest epoch of each replica, and of the root.
   protocol::ring_ptr published_;
 };
 

@@ -41,13 +41,6 @@ std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t versi
   return behind;
 }
 
-std::string joined_names(const ring_manager_state& st, const std::vector<node_id>& nodes) {
-  std::string names;
-  for (auto node : nodes)
-    names += (names.empty() ? "" : ", ") + st.env->name_of(node);
-  return names;
-}
-
 protocol::format_state state_of_format(const ring_manager_state& st, const protocol::format_row& format) {
   if (st.ring().stores(format))
     return {};
@@ -58,10 +51,17 @@ protocol::format_state state_of_format(const ring_manager_state& st, const proto
   auto all_up = std::all_of(st.ring().members.begin(), st.ring().members.end(),
                             [&](auto& m) { return is_up(m.id) || m.is_vacated(); });
   auto unless_refused = all_up ? collection_support::ready : collection_support::on_request;
-  return {is_refused ? collection_support::refused : unless_refused, joined_names(st, behind)};
+  return {is_refused ? collection_support::refused : unless_refused, names_of(st, behind)};
 }
 
 } // namespace
+
+std::string names_of(const ring_manager_state& st, const std::vector<node_id>& nodes) {
+  std::string names;
+  for (auto node : nodes)
+    names += (names.empty() ? "" : ", ") + st.env->name_of(node);
+  return names;
+}
 
 std::map<uint16_t, std::set<node_id>> load_upgraded(const storage::store& store) {
   std::map<uint16_t, std::set<node_id>> all;
@@ -90,7 +90,7 @@ void note_version(ring_manager_state& st, node_id node, uint16_t version) {
 }
 
 std::string too_old_for_settings(const ring_manager_state& st, uint16_t version, std::string_view needed_by) {
-  auto names = joined_names(st, members_behind(st, version));
+  auto names = names_of(st, members_behind(st, version));
   if (names.empty())
     return {};
   return fmt::format("{} has not been seen with this release, which {} "

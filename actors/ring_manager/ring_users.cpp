@@ -16,10 +16,17 @@ using attempt_result = protocol::agreement_outcome::result;
 /// Growth beyond this many settings enables patched records. Smaller rings stay readable by older releases.
 constexpr protocol::tunable<size_t> unpatched_settings_max{1000, 0, 1};
 
-/// Another epoch may come first at any time, above all with strong buckets. And members that have just been started
-/// cannot vote yet.
-bool may_be_tried_again(const protocol::agreement_outcome& x) {
-  return x.what == attempt_result::other || x.what == attempt_result::busy || x.what == attempt_result::no_majority;
+/// Another epoch may come first at any time, above all with strong buckets. That shows that the members can agree, so
+/// the order gets more time. Members that have just been started cannot vote yet.
+bool may_be_tried_again(const protocol::agreement_outcome& x, monotonic_time overdue) {
+  constexpr std::chrono::minutes contended_for{1};
+  if (x.what == attempt_result::other)
+    return overdue <= contended_for;
+  return (x.what == attempt_result::busy || x.what == attempt_result::no_majority) && overdue <= monotonic_time{};
+}
+
+bool changes_nothing(const protocol::ring& now, const protocol::ring& next) {
+  return next.buckets == now.buckets && next.settings == now.settings && next.users == now.users;
 }
 
 } // namespace
@@ -30,6 +37,10 @@ void propose_users(ring_manager_self self) {
     auto order = st.user_orders.take();
     auto result = protocol::with_users(st.ring(), order.changes);
     auto* next = std::get_if<protocol::ring>(&result);
+    if (next != nullptr && changes_nothing(st.ring(), *next)) {
+      order.answer(json_text(nlohmann::json{{"epoch", st.ring().epoch}}));
+      continue;
+    }
     auto why = next == nullptr ? std::get<protocol::refused>(result).why : too_old_for(st, *next);
     auto needs_upgrade = next != nullptr && !why.empty();
     if (next != nullptr && why.empty()) { // It may be the first change of all, and these name the members' disks.
@@ -54,7 +65,7 @@ void propose_users(ring_manager_self self) {
     if (next->settings.size() > std::max(unpatched_settings_max(), st.ring().settings.size()))
       st.env->shared.write().formats.at(protocol::stored_format::ring_patches).wanted = true;
     auto again = [&st, order](const protocol::agreement_outcome& x) {
-      if (!may_be_tried_again(x) || st.now() > order.until)
+      if (!may_be_tried_again(x, st.now() - order.until))
         return false;
       if (x.what == attempt_result::no_majority)
         st.user_orders.retry_after_pause(order, st.now());

@@ -33,24 +33,30 @@ rlim_t reserved(rlim_t descriptors, size_t nodes, size_t lanes) {
   return table_files_min(descriptors) + other_files + links + of_lanes + http + gateway::operators_max;
 }
 
-/// Returns the soft limit that holds afterwards.
-rlim_t raise_soft_limit(rlimit limit, rlim_t wanted, spdlog::logger& log) {
-  auto before = std::exchange(limit.rlim_cur, std::clamp(wanted, limit.rlim_cur, limit.rlim_max));
+rlimit present_limit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit : rlimit{};
+}
+
+} // namespace
+
+uint64_t open_files_allowed() { return present_limit().rlim_cur; }
+
+uint64_t allow_open_files(uint64_t wanted, spdlog::logger& log) {
+  auto limit = present_limit();
+  auto before = std::exchange(limit.rlim_cur, std::clamp<rlim_t>(wanted, limit.rlim_cur, limit.rlim_max));
   if (limit.rlim_cur == before || ::setrlimit(RLIMIT_NOFILE, &limit) == 0)
     return limit.rlim_cur;
   log.warn("cannot raise the number of open files from {} to {}: {}", before, limit.rlim_cur, std::strerror(errno));
   return before;
 }
 
-} // namespace
-
 int share_file_limit(config::cluster_config& config, spdlog::logger& log) {
   auto& clients = config.limits.max_clients;
   auto nodes = config.nodes.size();
   auto lanes = config::lanes_of(config);
   auto usual_files = table_files_min(RLIM_INFINITY);
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) {
+  if (open_files_allowed() == 0) {
     log.warn("cannot tell how many open files are allowed: {}", std::strerror(errno));
     return static_cast<int>(usual_files);
   }
@@ -58,7 +64,7 @@ int share_file_limit(config::cluster_config& config, spdlog::logger& log) {
   constexpr size_t later_members = 100;
   auto ample = clients + reserved(RLIM_INFINITY, nodes + later_members, lanes);
   auto more_files = std::max(table_files_max(config), usual_files) - usual_files;
-  auto allowed = raise_soft_limit(limit, ample + more_files, log);
+  auto allowed = allow_open_files(ample + more_files, log);
   if (auto rest = allowed - std::min(allowed, reserved(allowed, nodes, lanes)); rest < clients) {
     log.warn(
         "at most {} clients can connect, not limits.max_clients = {}: the system allows {} open files, and this needs "

@@ -13,4 +13,9 @@ namespace crema {
 /// @returns how many table files the database may keep open.
 int share_file_limit(config::cluster_config& config, spdlog::logger& log);
 
+/// The number of files that the process may open now. 0 if it is not known.
+uint64_t open_files_allowed();
+/// Raises that limit towards `wanted`, and never lowers it. @returns the limit afterwards.
+uint64_t allow_open_files(uint64_t wanted, spdlog::logger& log);
+
 } // namespace crema

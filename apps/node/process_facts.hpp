@@ -3,6 +3,7 @@
 
 #include "actors/modes/factory.hpp"
 #include "actors/node_env.hpp"
+#include "apps/node/file_limit.hpp"
 #include "apps/node/logging.hpp"
 #include "apps/node/shared_value.hpp"
 #include "commands/scripting/script_runner.hpp"
@@ -31,6 +32,9 @@ public:
   bool set_log_level(const std::string& level) override { return crema::set_log_level(*env_->log, level); }
   std::string log_level() const override { return crema::log_level(*env_->log); }
   int64_t certificate_ends() const override { return own_tls_ ? own_tls_->ends_at() : 0; }
+  uint64_t allow_more_files(uint64_t count) override {
+    return std::min(count, allow_open_files(files_at_start_ + count, *env_->log) - files_at_start_);
+  }
   void shut_down() override { ::kill(::getpid(), SIGTERM); }
   std::shared_ptr<void> hold_for_pops() override { return env_->shared->awaited.locked()->hold(); }
 
@@ -70,6 +74,7 @@ private:
   }
 
   env_ptr env_;
+  const uint64_t files_at_start_ = open_files_allowed();
   std::shared_ptr<tls::credentials> own_tls_;
   shared_value<std::set<std::string>> up_;
   std::atomic<uint16_t> oldest_version_{message_version_newest};

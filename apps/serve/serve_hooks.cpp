@@ -185,6 +185,7 @@ void serve_hooks::adjust(gateway::options& clients) {
   clients.slowlog_entries_max = given.slowlog_entries_max;
   clients.latency_threshold_ms = given.latency_threshold_ms;
   clients.tracking_keys_max = given.tracking_keys_max;
+  clients.idle_timeout_s = given.idle_timeout_s;
 }
 
 result<void> serve_hooks::load_data(const cli::redis_url& node) {

@@ -24,10 +24,12 @@ struct denied {
 /// Thread-safe.
 class denials {
 public:
-  static constexpr size_t entries_max = 128;
+  static constexpr size_t entries_max = 128, text_bytes_max = 4096;
   static constexpr uint64_t counted_together_ms = 60'000;
 
   void add(denied x) {
+    for (auto* text : {&x.object, &x.user, &x.client}) // The client chooses their sizes.
+      text->substr(0, text_bytes_max).swap(*text);
     std::lock_guard lock{mutex_};
     for (auto old = entries_.begin(); old != entries_.end(); ++old) {
       if (x.at_ms > old->at_ms + counted_together_ms)

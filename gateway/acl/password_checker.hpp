@@ -17,8 +17,10 @@ class password_checker {
 public:
   password_checker();
 
-  /// Was it right before? At once.
-  bool remembers(const user& who, const std::string& digest) const;
+  /// True if the user is enabled, and needs no password or this one was right before. Fast. @param who may be null.
+  bool admits(const user* who, const std::string& digest) const {
+    return who != nullptr && who->enabled && (who->needs_no_password || remembers(*who, digest));
+  }
   /// Slow.
   bool is_right(const user& who, const std::string& digest);
   /// These two are those of the checker's job_thread.
@@ -27,6 +29,7 @@ public:
 
 private:
   static constexpr size_t remembered_max = 100'000;
+  bool remembers(const user& who, const std::string& digest) const;
   std::string mark(const std::string& stored, const std::string& digest) const;
 
   const std::string secret_; // So that what is remembered is of no use elsewhere.

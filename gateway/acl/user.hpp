@@ -16,6 +16,10 @@ namespace crema::gateway::acl {
 struct key_pattern {
   std::string text;
   bool reads = true, writes = true;
+
+  friend bool operator==(const key_pattern& a, const key_pattern& b) {
+    return a.text == b.text && a.reads == b.reads && a.writes == b.writes;
+  }
 };
 
 /// Commands, and on what they may be used.
@@ -29,6 +33,9 @@ struct selector {
 
   bool has_all_keys() const;
   bool has_all_buckets() const { return buckets.size() == 1 && buckets.front() == "*"; }
+  friend bool operator==(const selector& a, const selector& b) {
+    return a.rules == b.rules && a.keys == b.keys && a.channels == b.channels && a.buckets == b.buckets;
+  }
 };
 
 struct user {
@@ -42,6 +49,8 @@ struct user {
   std::vector<selector> selectors{1};
   /// Denied at this node whatever the rules say, and not stored. May be null.
   std::shared_ptr<const disabled_commands> disabled;
+  /// Tells this user from an earlier one of its name, whose logins have ended. It is local to the node.
+  uint64_t generation = 0;
 
   bool is_disabled(std::string_view command) const { return disabled && disabled->has(command); }
   bool may_do_everything() const { return may_do_everything_; }

@@ -18,9 +18,20 @@ using stored_users = std::map<std::string, std::string>;
 class user_table {
 public:
   /// @param recovery_password if not empty, of a user with all rights who is neither stored nor listed by all().
-  explicit user_table(const stored_users& stored, std::string_view recovery_password = {},
+  explicit user_table(stored_users stored, std::string_view recovery_password = {},
                       const disabled_commands& disabled = {});
 
+  /// How much a node may have missed between two tables.
+  enum class gap : uint8_t {
+    none,
+    epochs, ///< A user may have been deleted and created again meanwhile.
+    start,  ///< The node has just started, so its clients may also have logged in by outdated rules.
+  };
+  /// The table that follows this one. Only the users that have changed are parsed. After a gap, a user that has lost a
+  /// way to log in begins a new generation.
+  user_table successor(stored_users stored, gap missed) const;
+
+  const stored_users& stored() const { return stored_; }
   /// Null: there is none of that name.
   user_ptr find(std::string_view name) const;
   const std::map<std::string, user_ptr, std::less<>>& all() const { return by_name_; }
@@ -33,6 +44,12 @@ public:
   static constexpr std::string_view default_words = "on nopass ~* &* +@all";
 
 private:
+  user_table() = default;
+  std::shared_ptr<user> parse(std::string_view name, std::string_view words) const;
+
+  stored_users stored_;
+  std::shared_ptr<const disabled_commands> disabled_;
+  uint64_t generation_ = 0; // Of the users that are new in this table.
   std::map<std::string, user_ptr, std::less<>> by_name_;
   user_ptr recovery_;
 };

@@ -4,12 +4,14 @@
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/settings_edit.hpp"
 
 #include <fmt/format.h>
 #include <openssl/rand.h>
 
 #include <algorithm>
 #include <fstream>
+#include <set>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -32,8 +34,8 @@ void write_selector(writer& out, const acl::selector& x) {
 }
 
 /// What `name` may do now, as it is stored; empty: nothing is.
-std::string stored_words(const environment& env, const std::string& name) {
-  const auto& stored = env.view().stored;
+std::string stored_words(const acl::user_table& users, const std::string& name) {
+  const auto& stored = users.stored();
   auto found = stored.find(name);
   return found == stored.end() ? "" : found->second;
 }
@@ -44,12 +46,12 @@ bool certificates_log_in(const environment& env) {
 
 /// Scripts replay an ACL file as one SETUSER with `reset` per line. If such a line took the rights of the last
 /// administrator, the lines after it could not run.
-bool is_reset_of_last_administrator(const environment& env, const std::string& name,
-                                    const std::vector<std::string>& words) {
-  const auto& all = env.view().users->all();
+bool is_reset_of_last_administrator(const acl::user_table& users, const std::string& name,
+                                    const std::vector<std::string>& words, bool by_certificate) {
+  const auto& all = users.all();
   return std::any_of(words.begin(), words.end(), [](const auto& word) { return iequals(word, "reset"); }) &&
          all.count(name) > 0 && std::all_of(all.begin(), all.end(), [&](const auto& x) {
-           return acl::is_administrator(*x.second, certificates_log_in(env)) == (x.first == name);
+           return acl::is_administrator(*x.second, by_certificate) == (x.first == name);
          });
 }
 
@@ -65,26 +67,16 @@ users_wanted changed_user(const std::string& name, const std::string& before, co
   return {{{name, before, std::move(*after)}}, {}};
 }
 
-/// Later commands wait, because the change may concern what this client may do.
-void update_users(call& c, std::function<users_wanted()> prepare, completion_fn complete) {
-  c.requests.ask(c, user_update{std::move(prepare)}, std::move(complete));
-  c.requests.in_flight().raise_barrier();
-}
-
 void change_user(call& c, std::string name, std::vector<std::string> words) {
-  auto before = stored_words(c.env, name);
-  auto is_needed = is_reset_of_last_administrator(c.env, name, words);
-  update_users(
-      c,
-      [name = std::move(name), before = std::move(before), words = std::move(words), is_needed,
-       by_certificate = certificates_log_in(c.env)]() -> users_wanted {
-        auto wanted = changed_user(name, before, words);
-        if (is_needed && !wanted.changes.empty() &&
-            !acl::is_administrator(acl::from_words(name, wanted.changes.front().after), by_certificate))
-          return {{}, fmt::format("{}. `crema ctl acl FILE` loads an ACL file as one step", acl::no_administrator)};
-        return wanted;
-      },
-      reply_ok());
+  auto apply = [name = std::move(name), words = std::move(words),
+                by_certificate = certificates_log_in(c.env)](const acl::user_table& users) -> users_wanted {
+    auto wanted = changed_user(name, stored_words(users, name), words);
+    if (!wanted.changes.empty() && is_reset_of_last_administrator(users, name, words, by_certificate) &&
+        !acl::is_administrator(acl::from_words(name, wanted.changes.front().after), by_certificate))
+      return {{}, fmt::format("{}. `crema ctl acl FILE` loads an ACL file as one step", acl::no_administrator)};
+    return wanted;
+  };
+  edit_users(c, std::move(apply), reply_ok());
 }
 
 bool rule_needs_upgrade(const node_facts& facts, std::string_view rule) {
@@ -109,26 +101,26 @@ result<void> acl_setuser(call& c) {
 }
 
 result<void> acl_deluser(call& c) {
-  users_wanted wanted;
-  for (auto name = c.args.begin() + 2; name != c.args.end(); ++name) {
-    if (*name == acl::user_table::default_name)
-      return fail("ERR The 'default' user cannot be removed");
-    auto known =
-        std::any_of(wanted.changes.begin(), wanted.changes.end(), [&](const auto& x) { return x.name == *name; });
-    if (auto before = stored_words(c.env, std::string{*name}); !before.empty() && !known)
-      wanted.changes.push_back({std::string{*name}, std::move(before), {}});
-  }
-  auto count = static_cast<int64_t>(wanted.changes.size());
-  update_users(
-      c, [wanted = std::move(wanted)] { return wanted; },
-      on_success([count](completion& done) { done.out.integer(count); }));
+  std::set<std::string> names{c.args.begin() + 2, c.args.end()};
+  if (names.count(std::string{acl::user_table::default_name}) > 0)
+    return fail("ERR The 'default' user cannot be removed");
+  auto count = std::make_shared<int64_t>();
+  auto apply = [names = std::move(names), count](const acl::user_table& users) {
+    users_wanted wanted;
+    for (const auto& name : names)
+      if (auto before = stored_words(users, name); !before.empty())
+        wanted.changes.push_back({name, std::move(before), {}});
+    *count = static_cast<int64_t>(wanted.changes.size());
+    return wanted;
+  };
+  edit_users(c, std::move(apply), on_success([count](completion& done) { done.out.integer(*count); }));
   return {};
 }
 
 /// The reply waits until the node has recorded the file's users on its disk. A later start compares the file with them.
 completion_fn reply_when_recorded(const std::shared_ptr<acl::defined_users>& of_file) {
   return [of_file](completion& done) {
-    constexpr uint32_t record_part = 1;
+    constexpr uint32_t record_part = spread_part + 1;
     if (done.reply.status != errc::ok || done.part == record_part)
       return reply_ok()(done);
     auto record = [of_file, on_load = done.client.env.opts().on_acl_load] {
@@ -143,13 +135,13 @@ completion_fn reply_when_recorded(const std::shared_ptr<acl::defined_users>& of_
 /// @param of_file not null: the text is the node's ACL file, whose users are passed on in this object.
 void load_acl_text(call& c, std::string text, bool drops_others,
                    const std::shared_ptr<acl::defined_users>& of_file = nullptr) {
-  update_users(
+  edit_users(
       c,
-      [now = c.env.view().stored, text = std::move(text),
+      [text = std::move(text),
        how = acl::load_options{drops_others, certificates_log_in(c.env),
                                of_file && c.env.opts().acl_file_has_all_channels},
-       of_file, facts = c.env.opts().facts]() -> users_wanted {
-        auto changes = acl::load_users(now, text, how, of_file.get());
+       of_file, facts = c.env.opts().facts](const acl::user_table& users) -> users_wanted {
+        auto changes = acl::load_users(users.stored(), text, how, of_file.get());
         if (!changes)
           return {{}, changes.error().text};
         for (const auto& x : *changes)
@@ -177,7 +169,7 @@ result<void> run_kv_acl(call& c) {
 }
 
 void acl_getuser(call& c) {
-  auto who = c.env.view().users->find(c.args[2]);
+  auto who = c.env.users()->find(c.args[2]);
   if (who == nullptr)
     return c.reply.null();
   c.reply.map(7);
@@ -200,14 +192,16 @@ void acl_getuser(call& c) {
 }
 
 void acl_list(call& c) {
-  const auto& all = c.env.view().users->all();
+  auto users = c.env.users();
+  const auto& all = users->all();
   c.reply.array(all.size());
   for (const auto& [name, who] : all)
     c.reply.bulk("user " + name + " " + to_words(*who));
 }
 
 void acl_users(call& c) {
-  const auto& all = c.env.view().users->all();
+  auto users = c.env.users();
+  const auto& all = users->all();
   c.reply.array(all.size());
   for (const auto& [name, who] : all)
     c.reply.bulk(name);
@@ -253,7 +247,7 @@ result<void> acl_genpass(call& c) {
 }
 
 result<void> acl_dryrun(call& c) {
-  auto who = c.env.view().users->find(c.args[2]);
+  auto who = c.env.users()->find(c.args[2]);
   if (who == nullptr)
     return fail("ERR User '" + std::string(c.args[2].substr(0, 128)) + "' not found");
   std::vector<std::string_view> args(c.args.begin() + 3, c.args.end());

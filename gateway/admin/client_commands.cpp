@@ -56,7 +56,7 @@ result<client_query> parse_kill_filters(const call& c) {
     } else if (option == "laddr") {
       wanted.local_address = as_address(value);
     } else if (option == "user") {
-      if (c.client.view().users->find(value) == nullptr)
+      if (c.env.users()->find(value) == nullptr)
         return fail("ERR No such user '" + std::string(value.substr(0, 128)) + "'");
       wanted.user = value;
     } else if (option == "skipme" && (iequals(value, "yes") || iequals(value, "no"))) {

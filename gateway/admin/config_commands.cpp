@@ -86,7 +86,7 @@ bool is_always_accepted(std::string_view setting, int64_t ms) {
   return setting == protocol::setting::busy_after && (ms == 0 || ms >= released_minimum_ms);
 }
 
-/// @param wanted receives the new value if it differs.
+/// @param wanted receives the new value. The same value goes there too, because this node's ring may be outdated.
 parameter cluster_time(const script_time& x, const call& c, protocol::setting_changes& wanted) {
   auto stored = c.env.setting(x.setting);
   return {x.name, stored.empty() ? std::to_string(x.usual.count()) : stored,
@@ -95,7 +95,7 @@ parameter cluster_time(const script_time& x, const call& c, protocol::setting_ch
             if (!ms)
               return ms.error().text;
             auto value = *ms == x.usual.count() ? "" : std::to_string(*ms);
-            if (value == stored)
+            if (value == stored && (c.in_exec || is_always_accepted(x.setting, *ms)))
               return std::nullopt;
             if (c.in_exec && !is_always_accepted(x.setting, *ms))
               return not_in_exec;
@@ -184,7 +184,7 @@ parameter budget_parameter(const budget_field& field, const call& c, protocol::s
     auto value = field.canonical(text);
     if (!value)
       return value.error().text;
-    if (*value == field.text_of(budget))
+    if (*value == field.text_of(budget) && (c.in_exec || !c.client.bucket().has_primaries()))
       return std::nullopt;
     if (!c.client.bucket().has_primaries())
       return std::string{protocol::only_strong_buckets_evict} + ": SELECT a strong one first";
@@ -211,11 +211,35 @@ parameter persistence(std::string name, std::string value, std::vector<std::stri
   return {std::move(name), std::move(value), std::move(set)};
 }
 
+parameter client_limit(environment& env) {
+  return {"maxclients", std::to_string(env.max_clients), [&env](std::string_view text) -> std::optional<std::string> {
+            auto wanted = parse_number(text, 1, UINT32_MAX);
+            if (!wanted)
+              return wanted.error().text;
+            auto more = static_cast<uint64_t>(std::max<int64_t>(*wanted - env.opts().max_clients, 0));
+            if (auto granted = env.facts().allow_more_files(more); granted < more)
+              return "The operating system is not able to handle the specified number of clients, try with " +
+                     std::to_string(env.opts().max_clients + granted);
+            env.max_clients = static_cast<uint32_t>(*wanted);
+            return std::nullopt;
+          }};
+}
+
+parameter idle_timeout(environment& env) {
+  auto x = number("timeout", env.idle_timeout_s, 0, INT32_MAX);
+  x.set = [&env, set = std::move(x.set)](std::string_view text) {
+    auto refusal = set(text);
+    env.hooks.follow_idle_timeout();
+    return refusal;
+  };
+  return x;
+}
+
 constexpr const char* requirepass = "requirepass";
 
 /// Only hashes of passwords are stored.
 std::string password_shown(const environment& env) {
-  return env.view().users->find(acl::user_table::default_name)->passwords.empty() ? "" : "(hidden)";
+  return env.users()->find(acl::user_table::default_name)->passwords.empty() ? "" : "(hidden)";
 }
 
 // The names are those of Redis. A setting that has no meaning here has the nearest value.
@@ -239,7 +263,7 @@ std::vector<parameter> parameters(const call& c, protocol::setting_changes& want
           number("lfu-log-factor", env.eviction_tuning.log_factor, 0, INT32_MAX),
           number("lfu-decay-time", env.eviction_tuning.decay_minutes, 0, INT32_MAX),
           {"maxmemory-clients", "0"},
-          {"maxclients", std::to_string(opts.max_clients)},
+          client_limit(env),
           {"databases", std::to_string(last_db + 1)},
           {"loglevel", opts.facts->log_level(), [&opts](auto level) { return set_log_level(opts, level); }},
           {requirepass, password_shown(env)},
@@ -248,7 +272,7 @@ std::vector<parameter> parameters(const call& c, protocol::setting_changes& want
           {"bind", opts.resp.host},
           {"unixsocket", opts.unix_socket},
           {"unixsocketperm", fmt::format("{:o}", opts.unix_socket_permissions)},
-          {"timeout", "0"},
+          idle_timeout(env),
           {"tcp-keepalive", "300"},
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},
           overriding(cluster_support, opts.cluster_enabled ? "yes" : "no", c, wanted),
@@ -296,11 +320,10 @@ result<void> set_events(const call& c, std::string_view letters, protocol::setti
   if (!classes)
     return cannot_set(name, classes.error().text);
   auto value = commands::event_letters(*classes);
-  if (value == c.env.setting(name))
-    return {};
+  auto differs = value != c.env.setting(name);
   if (c.in_exec)
-    return cannot_set(name, not_in_exec);
-  if (!value.empty() && !c.client.via().is_atomic())
+    return differs ? cannot_set(name, not_in_exec) : result<void>{};
+  if (differs && !value.empty() && !c.client.via().is_atomic())
     return cannot_set(name, "only strong buckets report keyspace events: SELECT one first");
   wanted[name] = std::move(value);
   return {};

@@ -17,9 +17,10 @@ namespace {
 
 using welcome_fn = std::function<void(client_state& client, writer& out)>;
 
-void end_login(client_state& client, writer& out, const std::string& name, bool is_right, const welcome_fn& welcome) {
-  auto who = client.view().users->find(name);
-  if (!is_right || who == nullptr) {
+/// @param who null if the login has failed.
+void end_login(client_state& client, writer& out, const std::string& name, acl::user_ptr who,
+               const welcome_fn& welcome) {
+  if (who == nullptr) {
     client.note_denied("auth", "auth", name);
     return out.error("WRONGPASS invalid username-password pair or user is disabled.");
   }
@@ -29,14 +30,17 @@ void end_login(client_state& client, writer& out, const std::string& name, bool 
 
 /// `welcome` writes the reply if the password is right. Later commands wait until that is known.
 void log_in(call& c, const std::string& name, std::string_view password, const welcome_fn& welcome) {
-  auto who = c.client.view().users->find(name);
+  auto who = c.env.users()->find(name);
   if (who == nullptr || !who->enabled)
-    return end_login(c.client, c.reply, name, false, welcome);
+    return end_login(c.client, c.reply, name, nullptr, welcome);
   auto digest = acl::digest_of(password);
-  if (who->needs_no_password || c.env.passwords.remembers(*who, digest))
-    return end_login(c.client, c.reply, name, true, welcome);
-  c.requests.ask(c, password_check{std::move(who), std::move(digest)}, on_success([name, welcome](completion& done) {
-                   end_login(done.client, done.out, name, done.reply.count == 1, welcome);
+  if (c.env.passwords.admits(who.get(), digest))
+    return end_login(c.client, c.reply, name, std::move(who), welcome);
+  c.requests.ask(c, password_check{who, digest}, on_success([who, digest, welcome](completion& done) {
+                   auto& env = done.client.env;
+                   auto now = env.users()->find(who->name); // The user may have changed during the check.
+                   auto is_right = now == who ? done.reply.count == 1 : env.passwords.admits(now.get(), digest);
+                   end_login(done.client, done.out, who->name, is_right ? now : nullptr, welcome);
                  }));
   c.requests.in_flight().raise_barrier();
 }
@@ -63,7 +67,7 @@ result<void> run_auth(call& c) {
   if (c.args.size() > 3)
     return syntax_error();
   auto name = c.args.size() == 3 ? c.args[1] : acl::user_table::default_name;
-  if (c.args.size() == 2 && c.env.view().users->find(name)->needs_no_password)
+  if (c.args.size() == 2 && c.env.users()->find(name)->needs_no_password)
     return fail("ERR AUTH <password> called without any password configured for the default user. Are you "
                 "sure your configuration is correct?");
   log_in(c, std::string{name}, c.args.back(), [](auto&, writer& out) { out.ok(); });

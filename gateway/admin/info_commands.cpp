@@ -57,7 +57,7 @@ void info_server(environment& env, info_text& out) {
 void info_clients(environment& env, info_text& out) {
   out.section("Clients");
   out.field("connected_clients", env.counters.connected);
-  out.field("maxclients", env.opts().max_clients);
+  out.field("maxclients", env.max_clients.load());
   out.field("blocked_clients", env.counters.blocked.load());
   out.field("tracking_clients", env.tracking.clients.load());
   auto counted = env.clients.count();

@@ -3,6 +3,7 @@
 #include "base/work_limit.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/settings_edit.hpp"
 #include "gateway/sentinel/topology.hpp"
 
 #include <fmt/format.h>
@@ -149,10 +150,10 @@ result<void> sentinel_failover(call& c) {
 
 void store_master_name(call& c, bool is_stored) {
   auto setting = std::string{monitored_prefix}.append(c.args[2]);
-  protocol::user_change change{setting, c.env.setting(setting), is_stored ? "on" : "", true};
-  if (change.before == change.after)
-    return c.reply.ok();
-  c.requests.ask(c, user_update{[change] { return users_wanted{{change}, {}}; }}, reply_ok());
+  edit_settings(c, [setting, is_stored](settings_draft& settings) {
+    settings.changes[setting] = is_stored ? "on" : "";
+    return "";
+  });
 }
 
 /// Redis' further arguments, an address and a quorum, are accepted and have no meaning here.

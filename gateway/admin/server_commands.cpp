@@ -91,7 +91,7 @@ void add_server_commands(command_table& table) {
      "Always fails: no step is atomic across two buckets"},
   });
   table.add("generic", "keyspace", {
-    {"migrate", -6, write | dangerous | queues_itself, key(3, take_from), run_migrate, "2.6.0",
+    {"migrate", -6, write | dangerous | queues_itself | has_secrets, key(3, take_from), run_migrate, "2.6.0",
      "Always fails: use DUMP and RESTORE, `crema import` or `crema dump`", tip::varies},
     {"move", 3, write | fast | queues_itself, key(1, modify), run_move, "1.0.0",
      "Always fails: use DUMP, RESTORE and DEL"},

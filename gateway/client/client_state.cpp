@@ -15,7 +15,8 @@ client_state::client_state(environment& shared, statistics& of_thread, request_p
                            const pipeline& output, client_info details)
     : env(shared), stats(of_thread), info(std::move(details)), port_(port), owner_(owner), output_(output),
       view_(&env.view()), bucket_(&view_->default_bucket()), route_(&route_of(*bucket_)),
-      timed_as_(stats.by_bucket.place_of(bucket_->name)), last_us_(env.steady_us()) {
+      timed_as_(stats.by_bucket.place_of(bucket_->name)), users_version_(env.users_version()),
+      last_us_(env.steady_us()) {
   info.db = bucket_->db;
   info.fixed_bytes = sizeof(client_state) + sizeof(pipeline);
   log_out();
@@ -26,7 +27,7 @@ client_state::~client_state() { env.clients.remove(info.id); }
 /// If the bucket was dropped, the client means the one that replaces it. Until there is one, the node refuses requests.
 result<void> client_state::follow_view() {
   if (view_ == &env.view())
-    return {};
+    return follow_user();
   view_ = &env.view();
   const auto* bucket = view_->find_bucket(bucket_->id);
   if (bucket == nullptr)
@@ -35,13 +36,24 @@ result<void> client_state::follow_view() {
     select(*bucket, by_db_);
   if (tracking.on && !route_->is_atomic())
     return fail("ERR CLIENT TRACKING needs a strong bucket, and the selected one was replaced by one of another mode");
+  return follow_user();
+}
+
+result<void> client_state::follow_user() {
+  if (auto version = env.users_version(); std::exchange(users_version_, version) == version)
+    return {};
   auto before = user_;
-  auto now = before == nullptr ? view_->users->anonymous_user() : view_->users->find(before->name);
+  auto now = before == nullptr ? env.users()->anonymous_user() : env.users()->find(before->name);
   if (now == before)
     return {};
-  log_in(std::move(now));
-  if (user_ == nullptr)
-    return fail("NOAUTH the user '" + before->name + "' was deleted");
+  auto is_deleted = before != nullptr && (now == nullptr || now->generation != before->generation);
+  log_in(is_deleted ? nullptr : now);
+  if (!is_deleted && before != nullptr && now->selectors == before->selectors)
+    return {};
+  rights_have_changed = true;
+  multi.rights_have_changed = multi.open;
+  if (is_deleted)
+    return fail("NOAUTH the user '" + before->name + "' was deleted" + (now != nullptr ? " or replaced" : ""));
   if (!may_keep_listening())
     return fail("NOPERM this user may no longer receive what this connection listens to");
   return {};
@@ -69,8 +81,19 @@ void client_state::log_in(acl::user_ptr who) {
 
 void client_state::log_in_by_certificate(std::string name) {
   info.certificate = std::move(name);
-  auto who = view_->users->find(info.certificate);
+  auto who = env.users()->find(info.certificate);
   log_in(who != nullptr && who->enabled ? std::move(who) : user_);
+}
+
+result<void> client_state::check_right(const command& spec, const argument_views& args) {
+  if (user_->may_do_everything())
+    return {};
+  auto found = acl::judge(*user_, spec, args, *bucket_);
+  if (found.why == acl::denial::none)
+    return {};
+  constexpr const char* reasons[] = {"", "command", "bucket", "key", "channel"};
+  note_denied(reasons[static_cast<size_t>(found.why)], found.what, user_->name);
+  return fail(acl::in_words(found));
 }
 
 void client_state::note_denied(std::string reason, std::string object, std::string user) {
@@ -78,7 +101,7 @@ void client_state::note_denied(std::string reason, std::string object, std::stri
                         multi.open, env.now_ms()});
 }
 
-/// True if the user could still start all of the connection's subscriptions, and its MONITOR.
+/// True if the user could still start all of the connection's subscriptions, its MONITOR and its tracking.
 bool client_state::may_keep_listening() const {
   auto may = [this](const std::vector<std::string_view>& args) {
     return acl::judge(*user_, *find_command(args), args, *bucket_).why == acl::denial::none;
@@ -86,7 +109,8 @@ bool client_state::may_keep_listening() const {
   auto may_all = [&may](std::string_view verb, const auto& names) {
     return std::all_of(names.begin(), names.end(), [&](const auto& name) { return may({verb, name}); });
   };
-  return (!monitors_ || may({"monitor"})) && may_all("subscribe", subscribed_[subscription::channel]) &&
+  return (!monitors_ || may({"monitor"})) && (!tracking.on || may({"client", "tracking", "on"})) &&
+         may_all("subscribe", subscribed_[subscription::channel]) &&
          may_all("psubscribe", subscribed_[subscription::pattern]) &&
          may_all("ssubscribe", subscribed_[subscription::shard]);
 }

@@ -35,6 +35,8 @@ public:
   bool token_due = false;     ///< The client has brought a session and will ask for its token.
   bool in_dump_guard = false; ///< See dispatch/dump_guard.hpp.
   bool ignores_limit = false; ///< Set by CLIENT NO-LIMIT.
+  bool rights_have_changed =
+      false; ///< Set by follow_view(), and cleared when the connection's waits have been reviewed.
   std::shared_ptr<const std::vector<std::string>> read_from; ///< Set by KV.READFROM.
 
   /// Adopts changed buckets and users. Fails, with the error for the client, if the connection has to be closed.
@@ -53,9 +55,11 @@ public:
   /// Null until the client has logged in, unless it need not.
   const acl::user_ptr& user() const { return user_; }
   void log_in(acl::user_ptr who);
-  void log_out() { log_in(view_->users->anonymous_user()); }
+  void log_out() { log_in(env.users()->anonymous_user()); }
   /// A user with the name in the client's certificate needs no password.
   void log_in_by_certificate(std::string name);
+  /// Fails with NOPERM, and notes the denial, unless the user may run this command. @pre The client has logged in.
+  result<void> check_right(const command& spec, const argument_views& args);
   /// Adds an entry to ACL LOG.
   void note_denied(std::string reason, std::string object, std::string user);
 
@@ -68,6 +72,7 @@ public:
   void stop_listening();
   const std::set<std::string>& subscribed(subscription kind) const { return subscribed_[kind]; }
   size_t subscriptions() const { return info.channels + info.patterns + info.shard_channels; }
+  bool is_listening() const { return monitors_ || subscriptions() > 0; }
 
   /// Notes whether a blocking command waits for an element. @returns whether one did.
   bool set_blocked(bool on);
@@ -90,6 +95,7 @@ public:
   bool killed() const { return board_.killed; }
 
 private:
+  result<void> follow_user();
   bool may_keep_listening() const;
   void publish_tracking();
 
@@ -101,6 +107,7 @@ private:
   const route* route_;
   bool by_db_ = true;
   uint16_t timed_as_ = 0;
+  uint64_t users_version_;
   acl::user_ptr user_;
   bool monitors_ = false, blocked_ = false, paused_ = false;
   by_subscription<std::set<std::string>> subscribed_;

@@ -50,9 +50,14 @@ struct password_check {
   acl::user_ptr who;
   std::string digest;
 };
-/// Changes users or settings on all nodes. `prepare` is slow, so it runs on another thread.
+/// Stores a change of users or settings in the ring. `prepare` is slow, so it runs on another thread. The reply is
+/// errc::stale_epoch if the change was made from an outdated ring.
 struct user_update {
   std::function<users_wanted()> prepare;
+};
+/// An order of the kind `confirm` or `spread`. Answered when this gateway has the epoch that the order reports.
+struct roll_call {
+  topology_order::kind what;
 };
 /// Answered after some milliseconds. The reply is a failure if the client has closed the connection.
 struct delay_request {};
@@ -75,8 +80,8 @@ struct blocking_request {
 /// A key_query is answered by reply_of() the page, script_news when the other nodes know it, and a peer_request with
 /// the count and the lines of its client_findings.
 using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
-                                  key_query, keyspace_request, password_check, user_update, script_news, delay_request,
-                                  blocking_request, peer_request, long_read, stepped_work>;
+                                  key_query, keyspace_request, password_check, user_update, roll_call, script_news,
+                                  delay_request, blocking_request, peer_request, long_read, stepped_work>;
 
 class request_port {
 public:

@@ -17,7 +17,7 @@ bool connection::wants_input() const {
 }
 
 void connection::follow_view() {
-  if (auto followed = client_.follow_view(); !followed)
+  if (auto followed = client_.follow_view(); !followed && !client_.closing)
     break_off(followed.error().text);
 }
 
@@ -34,7 +34,9 @@ size_t connection::run_commands(std::string_view input, size_t overdue) {
   size_t used = 0;
   while (used < input.size() && wants_input()) {
     pipeline_.resume();
-    auto next = parser_.next(input.substr(used));
+    if (!is_logged_in() && pipeline_.wait_for_barrier()) // A login under way decides how much may be read.
+      return used;
+    auto next = parser_.next(input.substr(used), is_logged_in());
     switch (next.what) {
     case request_parser::status::incomplete:
       encode_ahead(input.substr(used + next.consumed));
@@ -65,8 +67,7 @@ void connection::encode_ahead(std::string_view unfinished) {
   constexpr size_t many_arguments = 200'000;
   auto is_large = unfinished.size() >= large_buffer_bytes || parser_.arguments().size() >= many_arguments;
   auto& command = requests_.arriving();
-  if (!is_large || client_.user() == nullptr || !client_.via().is_atomic() ||
-      env().counters.unfinished > unfinished_on_node_max)
+  if (!is_large || !client_.via().is_atomic() || env().counters.unfinished > unfinished_on_node_max)
     return command.reset();
   if (!command && unfinished.size() < 2 * large_buffer_bytes) // A later start would be a long step itself.
     command = std::make_unique<arriving_command>();

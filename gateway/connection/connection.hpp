@@ -58,6 +58,7 @@ public:
   bool paused() const { return client_.paused(); }
   bool blocked() const { return client_.blocked(); }
 
+  bool is_logged_in() const { return client_.user() != nullptr; }
   bool closing() const { return client_.closing; }
   bool nothing_in_flight() const { return pipeline_.empty(); }
   /// The sequence number of the next command that will be in flight.

@@ -1,7 +1,6 @@
 #include "gateway/connection/dispatcher.hpp"
 
 #include "gateway/acl/redis_names.hpp"
-#include "gateway/acl/rights.hpp"
 #include "gateway/admin/monitor_commands.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
@@ -200,7 +199,7 @@ result<void> dispatcher::admit(call& c) {
   if (client_.user() == nullptr && !is_open)
     return fail("NOAUTH Authentication required.");
   if (is_served && !is_open)
-    CREMA_CHECK(check_permission(c));
+    CREMA_CHECK(client_.check_right(spec, c.args));
   if (client_.info.on_sentinel_port)
     CREMA_CHECK(check_on_sentinel_port(c));
   if (client_.subscriptions() > 0 && !client_.info.resp3 && !spec.has(flag::while_subscribed))
@@ -223,18 +222,6 @@ result<void> dispatcher::admit(call& c) {
   if (!is_served)
     return client_.via().refusal(spec);
   return {};
-}
-
-result<void> dispatcher::check_permission(const call& c) {
-  const auto& user = *client_.user();
-  if (user.may_do_everything())
-    return {};
-  auto found = acl::judge(user, c.spec, c.args, client_.bucket());
-  if (found.why == acl::denial::none)
-    return {};
-  constexpr const char* reasons[] = {"", "command", "bucket", "key", "channel"};
-  client_.note_denied(reasons[static_cast<size_t>(found.why)], found.what, user.name);
-  return fail(acl::in_words(found));
 }
 
 void dispatcher::run_unknown(const argument_views& args) {

@@ -38,7 +38,6 @@ private:
   void run(const argument_views& args, std::string_view text);
   void run_unknown(const argument_views& args);
   result<void> admit(call& c);
-  result<void> check_permission(const call& c);
   bool answer_http(const argument_views& args, writer& out);
   void write_errors(std::string_view error, size_t times);
 

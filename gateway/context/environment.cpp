@@ -22,7 +22,8 @@ uint64_t wall_clock_ms(const options& opts) {
 } // namespace
 
 environment::environment(options opts)
-    : stats(opts.threads), logs(opts), cursors(opts), started_ms(wall_clock_ms(opts)), opts_(std::move(opts)) {
+    : stats(opts.threads), logs(opts), cursors(opts), started_ms(wall_clock_ms(opts)), max_clients(opts.max_clients),
+      opts_(std::move(opts)) {
   assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
   if (!opts_.events)
     opts_.events = std::make_shared<event_log>(opts_.node, std::make_shared<spdlog::logger>(""),
@@ -36,6 +37,7 @@ environment::environment(options opts)
   begin_with(logs.slow.entries_max, opts_.slowlog_entries_max);
   begin_with(logs.spikes.threshold_ms, opts_.latency_threshold_ms);
   begin_with(tracking.keys_max, opts_.tracking_keys_max);
+  begin_with(idle_timeout_s, opts_.idle_timeout_s);
   set_view(opts_.cluster_now);
   protocol::node_condition first;
   first.starting = opts_.starting;
@@ -51,18 +53,29 @@ void environment::set_view(cluster_view view) {
     if (old != nullptr && std::any_of(old->buckets.begin(), old->buckets.end(), is_dropped))
       hooks.tell_trackers(
           std::make_shared<const tracking_news>(tracking_news{{protocol::key_change::of_everything()}}));
-    auto same_users = old != nullptr && old->stored == view.stored;
+    set_users(std::exchange(view.stored, {}), epoch);
     std::atomic_store(&settings_, std::exchange(view.settings, cluster_view{}.settings));
-    if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
+    if (old == nullptr || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
         old->owners != view.owners || old->whole_owners != view.whole_owners) {
-      view.users = same_users
-                       ? old->users
-                       : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password, opts_.disabled);
       views_.push_back(std::make_unique<const cluster_view>(std::move(view)));
       view_.store(views_.back().get(), std::memory_order_release);
     }
   }
   news->heard(epoch);
+}
+
+/// @pre mutex_ is held.
+void environment::set_users(acl::stored_users stored, uint64_t epoch) {
+  using gap = acl::user_table::gap;
+  auto has_skipped = std::exchange(epoch_, epoch) + 1 < epoch;
+  if (users_ && users_->stored() == stored)
+    return;
+  auto missed = !ready() ? gap::start : has_skipped ? gap::epochs : gap::none;
+  auto next = users_ ? users_->successor(std::move(stored), missed)
+                     : acl::user_table{std::move(stored), opts_.recovery_password, opts_.disabled};
+  std::atomic_store(&users_, std::make_shared<const acl::user_table>(std::move(next)));
+  users_version_.fetch_add(1, std::memory_order_release);
+  hooks.follow_users();
 }
 
 std::string environment::setting(const std::string& name) const { return std::string{settings()->text_of(name)}; }
@@ -83,7 +96,7 @@ uint64_t environment::steady_us() const {
 
 bool environment::take_place() {
   auto taken = counters.connected.load(std::memory_order_relaxed);
-  while (taken < opts_.max_clients)
+  while (taken < max_clients)
     if (counters.connected.compare_exchange_weak(taken, taken + 1, std::memory_order_relaxed))
       return true;
   return false;

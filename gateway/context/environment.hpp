@@ -46,7 +46,10 @@ public:
   const cluster_view& view() const { return *view_.load(std::memory_order_acquire); }
   /// Thread-safe.
   void set_view(cluster_view view);
-  /// The ring's settings. They can be large, so the views that are kept do not hold them.
+  /// The ring's users and settings. They can be large, so the views that are kept do not hold them.
+  std::shared_ptr<const acl::user_table> users() const { return std::atomic_load(&users_); }
+  /// Grows after users() has changed. It is cheap enough for every command.
+  uint64_t users_version() const { return users_version_.load(std::memory_order_acquire); }
   shared_settings settings() const { return std::atomic_load(&settings_); }
   /// Returns an empty string if the setting is not set.
   std::string setting(const std::string& name) const;
@@ -113,8 +116,12 @@ public:
   peer_exchange peers{*this};
   std::atomic<bool> cut_off{false}; ///< sentinel_state::sends_clients_away().
   const uint64_t started_ms;
+  std::atomic<uint32_t> max_clients;
+  std::atomic<int64_t> idle_timeout_s{0}; ///< An idle client is disconnected after this time. 0: never.
 
 private:
+  void set_users(acl::stored_users stored, uint64_t epoch);
+
   std::shared_ptr<const protocol::node_condition> condition_;
   std::atomic<bool> ready_{false}, drained_{false};
   options opts_;
@@ -122,6 +129,9 @@ private:
   std::vector<std::unique_ptr<const cluster_view>> views_; ///< All views so far. They are small and change rarely.
   std::atomic<const cluster_view*> view_;
   shared_settings settings_;
+  std::shared_ptr<const acl::user_table> users_;
+  std::atomic<uint64_t> users_version_{0};
+  uint64_t epoch_ = 0; ///< Of the last set_view().
 };
 
 } // namespace crema::gateway::resp

@@ -68,9 +68,8 @@ struct cluster_view {
   uint32_t copies = 0;
   std::map<bucket_id, std::vector<node_id>> whole_owners; ///< The owners of each bucket that is in one partition.
   uint64_t epoch = 0;
+  // The users and settings of the ring. They can be large, so environment::set_view() takes them out of the view.
   acl::stored_users stored;
-  std::shared_ptr<const acl::user_table> users; ///< What `stored` means. The environment sets it.
-  /// protocol::ring::settings. environment::set_view() takes them out.
   shared_settings settings = std::make_shared<protocol::ring_settings>();
 
   /// By name or, if it is a number, by db.
@@ -116,8 +115,8 @@ struct options {
   std::vector<std::string> http_names;           ///< By which clients may name the node, beside its own; "*": any.
   uint32_t threads = 0;                          ///< For RESP connections; at least 1.
   std::vector<client_loop*> loops;               ///< Instead of these threads. They outlive the gateway.
-  uint32_t max_clients = 10000;
-  uint32_t backlog_ms = 0;            ///< The limit of resp/backlog.hpp.
+  uint32_t max_clients = 10000;                  ///< At the start. CONFIG SET changes environment::max_clients.
+  uint32_t backlog_ms = 0;                       ///< The limit of resp/backlog.hpp.
   std::optional<bool> protected_mode; ///< While nobody needs a password, only clients on this machine are let in.
   std::string acl_file;               ///< The file of ACL LOAD; may be empty.
   std::string cursor_file;            ///< The file of the cursor_journal; may be empty.
@@ -129,7 +128,8 @@ struct options {
   cluster_view cluster_now;           ///< At the start.
   bool starting = false;              ///< The condition until the first gateway::set_condition().
   /// The first values of settings that CONFIG SET changes. Unset: the defaults of Redis.
-  std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max;
+  std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max,
+      idle_timeout_s;
   bool acl_file_has_all_channels = false; ///< The users of `acl_file` begin with the right to all channels.
   /// Called on any thread when ACL LOAD has stored these users.
   std::function<void(const std::shared_ptr<const acl::defined_users>&)> on_acl_load = [](const auto&) {};

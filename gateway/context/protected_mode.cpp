@@ -10,7 +10,7 @@ namespace crema::gateway {
 using boost::asio::ip::tcp;
 
 std::string refusal_of(const resp::environment& env, const tcp::socket& client) {
-  if (!env.opts().protected_mode.value_or(false) || env.view().users->anonymous_user() == nullptr)
+  if (!env.opts().protected_mode.value_or(false) || env.users()->anonymous_user() == nullptr)
     return {};
   boost::system::error_code e;
   auto from = client.remote_endpoint(e).address();
@@ -27,7 +27,7 @@ std::string refusal_of(const resp::environment& env, const tcp::socket& client) 
 
 void warn_of_open_door(const resp::environment& env) {
   const auto& opts = env.opts();
-  if (opts.protected_mode.has_value() || env.view().users->anonymous_user() == nullptr)
+  if (opts.protected_mode.has_value() || env.users()->anonymous_user() == nullptr)
     return;
   if (!config::is_local_only(opts.resp.host))
     opts.log->warn(

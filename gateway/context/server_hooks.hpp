@@ -32,6 +32,10 @@ struct server_hooks {
   /// Tells all connections that the client_pause has changed. Calls `then` later, on one of their threads, when the
   /// writes that had begun have ended or have taken too long. The client `spared` is not waited for.
   std::function<void(uint64_t spared, const std::function<void()>& then)> follow_pause = [](auto, const auto&) {};
+  /// Applies changed users to the connections that send no commands, asynchronously.
+  std::function<void()> follow_users = [] {};
+  /// Tells the threads that environment::idle_timeout_s has changed.
+  std::function<void()> follow_idle_timeout = [] {};
   /// Sends a line to the connections in MONITOR mode.
   std::function<void(const std::shared_ptr<const std::string>&)> tell_monitors = [](const auto&) {};
   /// Passes a message to all subscribed connections.

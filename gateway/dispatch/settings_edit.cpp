@@ -6,12 +6,6 @@ namespace crema::gateway::resp {
 
 namespace {
 
-struct pending_edit {
-  settings_edit apply;
-  std::string answer{};
-  int retries_left = 100;
-};
-
 std::vector<protocol::user_change> changed_settings(const settings_draft& draft) {
   std::vector<protocol::user_change> changes;
   for (const auto& [name, text] : draft.changes)
@@ -20,40 +14,50 @@ std::vector<protocol::user_change> changed_settings(const settings_draft& draft)
   return changes;
 }
 
-user_update update_for(const environment& env, const std::shared_ptr<pending_edit>& edit) {
-  return {[edit, before = env.settings()]() -> users_wanted {
-    settings_draft draft{*before};
-    auto answer = edit->apply(draft);
-    if (!answer) // The reply gets its code again.
-      return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
-    edit->answer = std::move(*answer);
-    return {changed_settings(draft), {}};
-  }};
+/// Later commands of the client wait, because the change may concern them.
+void edit_ring(call& c, user_update update, completion_fn complete) {
+  constexpr roll_call confirm{topology_order::kind::confirm}, spread{topology_order::kind::spread};
+  auto step = [=, update = std::move(update), complete = std::move(complete), retries = 100](completion& done) mutable {
+    auto is_ok = done.reply.status == errc::ok;
+    if (done.part == confirm_part && is_ok)
+      done.requests.send({done.sequence, store_part}, update);
+    else if (done.part == store_part && is_ok)
+      done.requests.send({done.sequence, spread_part}, spread);
+    else if (done.part == store_part && done.reply.status == errc::stale_epoch && retries-- > 0)
+      done.requests.send({done.sequence, confirm_part}, confirm);
+    else
+      return complete(done);
+    return false;
+  };
+  c.requests.ask(c, confirm, std::move(step));
+  c.requests.in_flight().raise_barrier();
 }
 
 } // namespace
 
+void edit_users(call& c, users_edit apply, completion_fn complete) {
+  edit_ring(c, {[&env = c.env, apply = std::move(apply)] { return apply(*env.users()); }}, std::move(complete));
+}
+
 void edit_settings(call& c, settings_edit apply, void (*on_failure)(completion&)) {
-  constexpr uint32_t update_part = 0, delay_part = 1;
-  auto edit = std::make_shared<pending_edit>(pending_edit{std::move(apply)});
+  auto text = std::make_shared<std::string>();
+  user_update update{[&env = c.env, apply = std::move(apply), text]() -> users_wanted {
+    settings_draft draft{*env.settings()};
+    auto answer = apply(draft);
+    if (!answer) // The reply gets its code again.
+      return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
+    *text = std::move(*answer);
+    return {changed_settings(draft), {}};
+  }};
   if (c.in_exec) {
-    c.requests.port().ask({}, update_for(c.env, edit));
+    c.requests.port().ask({}, std::move(update));
     return c.reply.ok();
   }
-  c.requests.ask(c, update_for(c.env, edit), [edit, on_failure](completion& done) {
-    if (done.reply.status == errc::stale_epoch && edit->retries_left-- > 0) {
-      done.requests.send({done.sequence, delay_part}, delay_request{});
-      return false;
-    }
-    if (done.reply.status != errc::ok) {
+  edit_ring(c, std::move(update), [text, on_failure](completion& done) {
+    if (done.reply.status == errc::ok || done.part == spread_part) // A late node does no harm with the old settings.
+      text->empty() ? done.out.ok() : done.out.bulk(*text);
+    else
       on_failure != nullptr ? on_failure(done) : done.write_failure();
-      return true;
-    }
-    if (done.part == delay_part) {
-      done.requests.send({done.sequence, update_part}, update_for(done.client.env, edit));
-      return false;
-    }
-    edit->answer.empty() ? done.out.ok() : done.out.bulk(edit->answer);
     return true;
   });
 }

@@ -10,6 +10,7 @@
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/reply_scan.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
+#include "gateway/wire/parser.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 
@@ -215,6 +216,30 @@ result<void> run_multi(call& c) {
   return {};
 }
 
+void keep_for_recheck(const call& c) {
+  constexpr size_t kept_bytes_max = size_t{16} << 10;
+  if (c.spec.has(flag::runs_script) || c.explained || c.text.size() > kept_bytes_max)
+    c.client.multi.has_unkept = true;
+  else
+    c.client.multi.sent += c.text;
+}
+
+result<void> recheck_rights(client_state& client) {
+  const auto& multi = client.multi;
+  if (!multi.rights_have_changed || multi.failed || client.user()->may_do_everything())
+    return {};
+  request_parser parser;
+  for (std::string_view rest = multi.sent; !rest.empty();) {
+    auto next = parser.next(rest);
+    assert(next.what == request_parser::status::command);
+    CREMA_CHECK(client.check_right(*find_command(parser.arguments()), parser.arguments()));
+    rest.remove_prefix(next.consumed);
+  }
+  if (multi.has_unkept)
+    return fail("NOPERM the rights of this user have changed since MULTI: send the transaction again");
+  return {};
+}
+
 result<void> run_exec(call& c) {
   if (std::exchange(c.client.in_dump_guard, false)) {
     c.reply.array(0);
@@ -224,7 +249,10 @@ result<void> run_exec(call& c) {
     return fail("EXECABORT Transaction discarded because of previous errors: MULTI needs a strong bucket");
   if (!c.client.multi.open)
     return fail("ERR EXEC without MULTI");
+  auto allowed = recheck_rights(c.client);
   auto multi = std::exchange(c.client.multi, {});
+  if (!allowed)
+    return fail("EXECABORT Transaction discarded because of: " + allowed.error().text);
   if (multi.failed)
     return fail("EXECABORT Transaction discarded because of previous errors.");
   if (multi.outdated) {
@@ -311,6 +339,7 @@ void run_unwatch(call& c) {
 } // namespace
 
 void queue_for_exec(call& c) {
+  keep_for_recheck(c);
   if (c.spec.has(flag::queues_itself) || c.spec.run.empty())
     return execute(c);
   if (auto queued = queue_command(c); !queued)

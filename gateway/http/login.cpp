@@ -27,10 +27,11 @@ std::optional<credentials> credentials_in(std::string_view header) {
   auto colon = text ? text->find(':') : std::string::npos;
   if (colon == std::string::npos)
     return std::nullopt;
-  return credentials{text->substr(0, colon), acl::digest_of(std::string_view(*text).substr(colon + 1))};
+  return credentials{colon > 0 ? text->substr(0, colon) : std::string{acl::user_table::default_name},
+                     acl::digest_of(std::string_view(*text).substr(colon + 1))};
 }
 
-constexpr const char *right = "right", *wrong = "wrong";
+constexpr const char* checked = "checked";
 
 client wrong_password() { return make_problem("wrong_password", "the user or the password is wrong"); }
 
@@ -52,7 +53,8 @@ std::optional<problem> refuse_to(const acl::user& who, const char* command, cons
 } // namespace
 
 std::optional<client> login::known(const exchange& of) const {
-  const auto& users = *env_.view().users;
+  auto table = env_.users();
+  const auto& users = *table;
   auto text = header(of.asked(), field::authorization);
   if (text.empty()) {
     if (auto certified = users.find(of.certificate());
@@ -63,10 +65,10 @@ std::optional<client> login::known(const exchange& of) const {
     return make_problem("needs_login", "this node asks for a user and a password");
   }
   auto given = credentials_in(text);
-  auto who = given ? users.find(given->name.empty() ? acl::user_table::default_name : given->name) : nullptr;
+  auto who = given ? users.find(given->name) : nullptr;
   if (who == nullptr || !who->enabled)
     return wrong_password();
-  if (who->needs_no_password || env_.passwords.remembers(*who, given->digest))
+  if (env_.passwords.admits(who.get(), given->digest))
     return who;
   return std::nullopt;
 }
@@ -75,13 +77,17 @@ void login::identify(const exchange& of, const std::function<void(client)>& then
   if (auto found = known(of))
     return then(std::move(*found));
   auto given = credentials_in(header(of.asked(), field::authorization));
-  auto who = env_.view().users->find(given->name.empty() ? acl::user_table::default_name : given->name);
-  auto tell = node_.text_for([who, then](size_t, client_reply&& said) {
-    const auto& word = said.values.front().value;
-    then(word == right ? client{who} : word == wrong ? wrong_password() : make_problem("busy", word));
+  // The user may change during the check, so the answer comes from the user as it is afterwards.
+  auto tell = node_.text_for([this, given, then](size_t, client_reply&& said) {
+    auto who = env_.users()->find(given->name);
+    if (const auto& word = said.values.front().value; word != checked)
+      return then(make_problem("busy", word));
+    then(env_.passwords.admits(who.get(), given->digest) ? client{who} : wrong_password());
   });
-  auto look = [this, who, digest = given->digest, tell] {
-    tell(env_.passwords.is_right(*who, digest) ? right : wrong);
+  auto look = [this, given, tell] {
+    if (auto who = env_.users()->find(given->name))
+      env_.passwords.is_right(*who, given->digest);
+    tell(checked);
   };
   if (!env_.passwords.later(std::move(look)))
     tell("too many passwords are being looked at");

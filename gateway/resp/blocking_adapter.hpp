@@ -30,6 +30,10 @@ public:
   /// True if the connection has a blocking command, and no attempt of it is open.
   bool is_waiting(client_socket& socket) const { return has(socket) && clients_.is_waiting(ids_.at(&socket)); }
   bool has(client_socket& socket) const { return ids_.count(&socket) > 0; }
+  /// Null if the connection has no blocking command.
+  const commands::arguments* command_of(client_socket& socket) const {
+    return has(socket) ? clients_.command_of(ids_.at(&socket)) : nullptr;
+  }
   /// Pushes back what a closed connection has popped and has not been sent.
   void put_back(client_socket& socket);
   bool is_settled() const { return clients_.is_settled() && decoding_ == 0; }

@@ -59,7 +59,7 @@ size_t unread_bytes(int socket) {
 
 client_socket::client_socket(worker& home, client_info info)
     : connection(home.env(), home.stats(), home, std::move(info)), home_(home), socket_(this->info().descriptor),
-      begun_(env().opts().tls == nullptr || this->info().on_unix_socket),
+      read_at_us_(env().steady_us()), begun_(env().opts().tls == nullptr || this->info().on_unix_socket),
       backlog_(uint64_t{env().opts().backlog_ms} * 1000) {
   send_at_once(socket_);
   watch_for_life(socket_);
@@ -172,6 +172,7 @@ bool client_socket::read_once() {
     return false;
   }
   home_.stats().bytes_in.add(size);
+  read_at_us_ = home_.stats().now_us;
   home_.tracking().catch_up();
   take_in(std::string_view(buffer.data(), size));
   return size == buffer.size();
@@ -259,8 +260,9 @@ void client_socket::count_input() {
 bool client_socket::may_keep() const {
   if (paused()) // Enough to notice that the client leaves. TCP holds back the rest.
     return input_.size() - used_ < unfinished_free;
+  auto limit = is_logged_in() ? kept_max : unfinished_free;
   return (awaited_.out || blocked()) &&
-         (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
+         (closing() || input_.size() - used_ < limit); // What comes behind the end is dropped.
 }
 
 void client_socket::pump() try {
@@ -353,6 +355,12 @@ bool client_socket::has_hung_up() const { return eof_ || is_gone(); }
 
 bool client_socket::is_gone() const {
   return closed_ || has_closed_its_side(socket_) || home_.sockets().has_ended(socket_);
+}
+
+uint64_t client_socket::idle_us() {
+  auto waits = !nothing_in_flight() || blocked() || client().is_listening() || (!input_.empty() && !env().ready());
+  auto now_us = home_.stats().now_us;
+  return waits ? 0 : now_us - std::min(now_us, std::max(read_at_us_, written_at_us_));
 }
 
 bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.poller().has(*this); }

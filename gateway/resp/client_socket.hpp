@@ -46,6 +46,8 @@ public:
   bool owes_script_reply();
   /// True if elements may have to be pushed back for this client, or its socket still delivers some.
   bool holds_pops() { return !pops().empty() || lingers(); }
+  /// The time since the last byte in either direction. 0 while the client waits for a reply or for messages.
+  uint64_t idle_us();
   /// Closed, and nothing refers to it any more.
   bool finished() const { return closed_ && turns_ == 0 && outstanding() == 0 && !lingers(); }
 
@@ -87,7 +89,7 @@ private:
   std::unique_ptr<timer> timer_;            // Limits the handshake, and later repeats check_end().
   std::unique_ptr<receipt_watch> receipts_; // From the first pop on.
   int seconds_sent_away_ = 0;
-  uint64_t written_at_us_ = 0;
+  uint64_t read_at_us_, written_at_us_ = 0;
   bool begun_;         // It is known whether it is.
   std::string input_;  // Bytes read, but not consumed yet.
   size_t used_ = 0;    // ... of which these, at the front, are consumed.

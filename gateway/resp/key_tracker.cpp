@@ -74,6 +74,15 @@ void key_tracker::follow_options(client_socket& s) {
   want_tick();
 }
 
+void key_tracker::forget_reads(client_socket& s) {
+  auto id = s.info().id;
+  if (s.closing() || trackers_.count(id) == 0)
+    return;
+  table_.remove(id);
+  show_totals();
+  send(s, {invalidation::kind::everything, id, s.client().tracking.redirect});
+}
+
 void key_tracker::track_key(uint64_t client, std::string_view key) {
   auto found = trackers_.find(client);
   if (found == trackers_.end())

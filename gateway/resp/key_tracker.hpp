@@ -32,6 +32,8 @@ public:
   void remove(client_socket& s);
   /// The tracking options of the client have changed.
   void follow_options(client_socket& s);
+  /// Tells a tracking client to drop its cache, and reports no more changes of the keys that it has read so far.
+  void forget_reads(client_socket& s);
   // These three are as in request_port.
   void track_key(uint64_t client, std::string_view key);
   uint64_t mark_changes() { return recent_.mark(); }

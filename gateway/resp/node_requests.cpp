@@ -215,23 +215,24 @@ struct node_visitor {
     });
   }
 
-  /// The reply waits until this node's gateway knows the new users.
   void operator()(user_update& x) const {
-    on_password_thread([answer = answer, prepare = std::move(x.prepare), news = env.news, &node = backend] {
+    on_password_thread([answer = answer, prepare = std::move(x.prepare), &node = backend] {
       auto wanted = prepare();
       if (!wanted.refused.empty())
         return answer(failed_reply(errc::bad_request, std::move(wanted.refused)));
       if (wanted.changes.empty())
         return answer({});
-      topology_order order;
-      order.what = topology_order::kind::users;
-      order.users = std::move(wanted.changes);
-      node.topology(std::move(order), [answer, news](const std::string& text) {
-        if (auto reply = topology_reply(text); reply.status != errc::ok)
-          return answer(std::move(reply));
-        auto tree = parse_json(text);
-        news->when(tree.is_object() ? tree.value("epoch", uint64_t{0}) : 0, [answer] { answer({}); });
-      });
+      node.topology({topology_order::kind::users, {}, {}, std::move(wanted.changes)},
+                    [answer](std::string text) { answer(topology_reply(std::move(text))); });
+    });
+  }
+
+  void operator()(roll_call x) const {
+    backend.topology({x.what, {}, {}}, [answer = answer, news = env.news](const std::string& text) {
+      if (auto reply = topology_reply(text); reply.status != errc::ok)
+        return answer(std::move(reply));
+      auto tree = parse_json(text);
+      news->when(tree.is_object() ? tree.value("epoch", uint64_t{0}) : 0, [answer] { answer({}); });
     });
   }
 };

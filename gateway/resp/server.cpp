@@ -56,6 +56,14 @@ server::server(environment& env, client_backend& backend) : env_(env) {
           then();
       });
   };
+  env_.hooks.follow_users = [this] {
+    for (auto& w : workers_)
+      w->post([&own = *w] { own.follow_users(); });
+  };
+  env_.hooks.follow_idle_timeout = [this] {
+    for (auto& w : workers_)
+      w->post([&own = *w] { own.close_idle_clients(); });
+  };
   env_.hooks.tell_listeners = [this](const std::shared_ptr<const published>& x) {
     for (auto& w : workers_)
       w->tell_listeners(x);
@@ -140,6 +148,7 @@ std::optional<std::string> server::start() {
     accept(*opened);
   for (auto& w : workers_)
     w->start();
+  env_.hooks.follow_idle_timeout();
   thread_ = config::start_thread("crema-accept", [this] { doors_loop_.run(); });
   return {};
 }

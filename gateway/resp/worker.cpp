@@ -244,6 +244,7 @@ void worker::remind(uint64_t id) {
 void worker::on_arrived() {
   look_at_clock();
   inbox_->take(batches_);
+  follow_users(); // One of the replies may offer an element to a blocked client that has lost its right.
   for (auto& batch : batches_)
     for (auto& reply : batch)
       pass_reply(std::move(reply));

@@ -94,6 +94,10 @@ public:
   /// A connection has been closed; its session may live on until its requests are answered.
   void closed(client_socket& s);
   void on_arrived();
+  /// Applies changed users to all connections, unless that has been done. It may destroy connections.
+  void follow_users();
+  /// Enforces environment::idle_timeout_s, now and every second while it is set.
+  void close_idle_clients();
   /// The connection that waits for this request; null: none does.
   client_socket* client_of(uint64_t request) const;
   blocking_adapter& poller() { return poller_; }
@@ -146,6 +150,7 @@ private:
   void pass_reply(client_reply&& reply);
   void flush();
   void begin_drain(std::chrono::milliseconds grace);
+  void end_revoked_waits(client_socket& s);
   void send_idle_away();
   void review_paused();
   void await_writes();
@@ -169,6 +174,7 @@ private:
   std::future<void> ended_; // Once it has been started.
   timer grace_timer_{clock_, loop_};
   timer idle_timer_{clock_, loop_}; // While the node is drained.
+  timer timeout_timer_{clock_, loop_};
   timer reminder_timer_{clock_, loop_};
   std::vector<uint64_t> reminders_;                       // The ids of the replies that are due then.
   std::deque<std::pair<uint64_t, stepped_work>> stepped_; // With the ids of their replies.
@@ -180,6 +186,7 @@ private:
   blocking_adapter poller_{*this};
   key_tracker tracking_{*this};
   bool draining_ = false;
+  uint64_t users_version_ = 0;
   size_t open_ = 0; // Connections.
   open_sockets sockets_;
   std::atomic<bool> is_probed_{false};

@@ -39,6 +39,46 @@ void worker::ready() {
   });
 }
 
+void worker::follow_users() {
+  if (auto version = env_.users_version(); std::exchange(users_version_, version) == version)
+    return;
+  look_at_clock();
+  for_each_session([this](client_socket& s) {
+    s.follow_view();
+    if (!std::exchange(s.client().rights_have_changed, false))
+      return;
+    end_revoked_waits(s);
+    s.pump();
+  });
+}
+
+/// Ends what a connection waits for without sending commands, if its user may no longer ask for it.
+void worker::end_revoked_waits(client_socket& s) {
+  tracking_.forget_reads(s);
+  const auto* command = poller_.command_of(s);
+  if (command == nullptr)
+    return;
+  argument_views args{command->begin(), command->end()};
+  auto allowed = s.closing() ? result<void>{} : s.client().check_right(*find_command(args), args);
+  // An open attempt may still pop. Closing the connection pushes that element back.
+  if (s.closing() || (!allowed && !poller_.is_waiting(s)))
+    s.close();
+  else if (!allowed)
+    poller_.unblock(s, commands::reply::error(allowed.error().text));
+}
+
+void worker::close_idle_clients() {
+  auto timeout_us = static_cast<uint64_t>(env_.idle_timeout_s) * 1'000'000;
+  if (timeout_us == 0)
+    return timeout_timer_.cancel();
+  look_at_clock();
+  for_each_session([timeout_us](client_socket& s) {
+    if (s.idle_us() > timeout_us)
+      s.close();
+  });
+  timeout_timer_.start(std::chrono::seconds{1}, [this] { close_idle_clients(); });
+}
+
 void worker::close_clients(const std::vector<uint64_t>& ids) {
   post([this, ids] {
     for_each_session([&ids](client_socket& s) {
@@ -165,6 +205,7 @@ void worker::end() {
     return;
   inbox_->detach();
   grace_timer_.cancel();
+  timeout_timer_.cancel();
   reminder_timer_.cancel();
   pause_timer_.cancel();
   writes_timer_.cancel();

@@ -66,7 +66,8 @@ char unescape(std::string_view line, size_t& i) {
 
 } // namespace
 
-request_parser::result request_parser::next(std::string_view input) {
+request_parser::result request_parser::next(std::string_view input, bool is_logged_in) {
+  is_logged_in_ = is_logged_in;
   if (postponed_) {
     assert(input.size() >= position_);
     postponed_ = false;
@@ -75,7 +76,7 @@ request_parser::result request_parser::next(std::string_view input) {
   }
   if (finished_)
     reset();
-  if (position_ == 0 && left_ == 0) {
+  if (position_ == 0 && left_ == 0 && is_logged_in) {
     if (auto size = read_whole(input); size > 0)
       return {status::command, size};
     arguments_.clear();
@@ -196,6 +197,10 @@ bool request_parser::read_header(std::string_view in, result& r) {
     r = fail("invalid multibulk length");
     return false;
   }
+  if (!is_logged_in_ && count > static_cast<int64_t>(arguments_before_login_max)) {
+    r = fail("unauthenticated multibulk length");
+    return false;
+  }
   if (count <= 0) { // Redis ignores it as well.
     r.consumed += position_;
     position_ = 0;
@@ -223,12 +228,17 @@ bool request_parser::read_bulk(std::string_view in, result& r) {
       r.what = status::incomplete;
       return false;
     }
-    if (parsed == number_status::invalid || size < 0 || size > static_cast<int64_t>(command_bytes_max)) {
+    auto is_size = parsed == number_status::ok && size >= 0;
+    bulk_size_ = is_size ? static_cast<size_t>(size) : 0;
+    payload_ += bulk_size_;
+    if (!is_logged_in_ && (bulk_size_ > bulk_bytes_before_login_max || payload_ > inline_bytes_max)) {
+      r = fail("unauthenticated bulk length");
+      return false;
+    }
+    if (!is_size || bulk_size_ > command_bytes_max) {
       r = fail("invalid bulk length");
       return false;
     }
-    bulk_size_ = static_cast<size_t>(size);
-    payload_ += bulk_size_;
     if (payload_ > command_bytes_max) {
       r = fail("command is larger than " + std::to_string(command_bytes_max) + " bytes");
       return false;

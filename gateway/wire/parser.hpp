@@ -22,6 +22,8 @@ constexpr size_t bulk_bytes_kept_max = size_t{16} * 1024 * 1024;
 /// More payload than this in one command is a protocol error.
 constexpr size_t command_bytes_max = size_t{64} * 1024 * 1024;
 constexpr size_t inline_bytes_max = size_t{64} * 1024;
+/// Before a login, more than this is a protocol error. A whole command has at most inline_bytes_max then.
+constexpr size_t arguments_before_login_max = 64, bulk_bytes_before_login_max = 16384;
 
 class request_parser {
 public:
@@ -38,7 +40,7 @@ public:
 
   /// @param input what follows the bytes consumed so far. After a `command` that the caller could not run yet it may
   /// offer the same bytes again: the command is then parsed once more.
-  result next(std::string_view input);
+  result next(std::string_view input, bool is_logged_in = true);
 
   /// Spares a large command from being parsed once more. Call it with the result whose command could not run.
   /// @returns the bytes before the command that must not be offered again.
@@ -84,6 +86,7 @@ private:
   bool skipping_ = false; // The command is oversized: consume, keep nothing.
   bool finished_ = false; // The last call returned a command: start anew.
   bool postponed_ = false;
+  bool is_logged_in_ = true;
   uintptr_t viewed_at_ = 0; // The address that the command had when arguments_ were made.
   std::vector<range> ranges_;
   std::vector<std::string_view> arguments_;

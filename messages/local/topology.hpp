@@ -20,7 +20,8 @@ struct ring_published {
   protocol::ring_ptr ring;
 };
 
-/// Replica -> ring manager: requests of older rings are refused from now on.
+/// Replica -> ring manager: requests of older rings are refused from now on. Node -> ring manager: the ring holds for
+/// the node's clients.
 struct ring_taken {
   uint64_t epoch = 0;
 };

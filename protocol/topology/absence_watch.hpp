@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 
 namespace crema::protocol {
@@ -52,6 +53,11 @@ public:
   bool has_fallen_silent(node_id peer, time now) const {
     auto last = heartbeats_.find(peer);
     return last != heartbeats_.end() && now - last->second.at > silence_max_;
+  }
+  /// What a peer has last reported. Nothing: it is not linked, or has fallen silent.
+  std::optional<fitness> state_of(node_id peer, time now) const {
+    auto last = heartbeats_.find(peer);
+    return last == heartbeats_.end() || has_fallen_silent(peer, now) ? std::nullopt : std::optional{last->second.state};
   }
   /// As of the last update.
   bool is_absent(node_id node) const { return seen_.absent_for.count(node) > 0; }

@@ -17,24 +17,35 @@ options with_users(acl::stored_users users) {
 
 const std::string nobody = "-NOAUTH Authentication required.\r\n";
 
+std::string with_password(const char* password) {
+  return "on #" + acl::stored_password(acl::digest_of(password)) + " ~* &* +@all";
+}
+
+void show_users(dialogue& d, acl::stored_users users, uint64_t epoch) {
+  auto view = d.env.view();
+  view.stored = std::move(users);
+  view.epoch = epoch;
+  d.env.set_view(std::move(view));
+}
+
 /// As the cluster would, with what was asked for last.
 void agree(dialogue& d) {
-  auto order = d.port.take_question();
+  auto order = d.confirm_ring();
   auto wanted = order.as<user_update>().prepare();
   ASSERT_EQ(wanted.refused, "");
   auto view = d.env.view();
+  view.stored = d.env.users()->stored();
   for (const auto& x : wanted.changes)
     if (x.after.empty())
       view.stored.erase(x.name);
     else
       view.stored[x.name] = x.after;
   d.env.set_view(std::move(view));
-  order.from->on_reply(order.sequence, 0, {});
-  d.go_on();
+  d.store_change(order);
 }
 
 TEST(AclCommands, NobodyGetsInWithoutAPassword) {
-  dialogue d{with_users({{"default", "on #" + acl::stored_password(acl::digest_of("secret")) + " ~* &* +@all"}})};
+  dialogue d{with_users({{"default", with_password("secret")}})};
   EXPECT_EQ(d.call({"GET", "a"}), nobody);
   EXPECT_EQ(d.call({"PING"}), nobody);
   EXPECT_EQ(d.call({"KV.READY"}), "+OK\r\n") << "whoever waits for the node need not know a password";
@@ -93,7 +104,7 @@ TEST(AclCommands, UsersAreChangedTogetherWithTheCluster) {
   EXPECT_EQ(d.call({"ACL", "GETUSER", "nobody"}), "$-1\r\n");
 
   d.send({"ACL", "SETUSER", "app", "+nosuch"});
-  EXPECT_EQ(d.port.take_question().as<user_update>().prepare().refused,
+  EXPECT_EQ(d.confirm_ring().as<user_update>().prepare().refused,
             "Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL");
   dialogue other;
   EXPECT_EQ(other.call({"ACL", "SETUSER", "a b", "on"}), "-ERR Usernames can't contain spaces or null characters\r\n");
@@ -113,6 +124,52 @@ TEST(AclCommands, ADeletedUserIsSentAway) {
   EXPECT_TRUE(d.talk.closing());
 }
 
+TEST(AclCommands, AChangeIsMadeFromTheConfirmedRing) {
+  dialogue d{with_users({{"app", "off resetchannels -@all"}})};
+  d.send({"ACL", "SETUSER", "app", "off"});
+  show_users(d, {{"app", "on resetchannels -@all"}}, 1);
+  auto changes = d.confirm_ring().as<user_update>().prepare().changes;
+  ASSERT_EQ(changes.size(), 1U);
+  EXPECT_EQ(changes[0].after, "off resetchannels -@all");
+}
+
+TEST(AclCommands, APasswordThatIsRemovedDuringItsCheckIsWrong) {
+  dialogue d{with_users({{"app", with_password("old")}})};
+  d.send({"AUTH", "app", "old"});
+  auto check = d.port.take_question();
+  ASSERT_TRUE(d.env.passwords.is_right(*check.as<password_check>().who, acl::digest_of("old")));
+  show_users(d, {{"app", with_password("new")}}, 1);
+  d.talk.on_reply(check.sequence, 0, count_reply(1));
+  EXPECT_TRUE(contains(d.heard(), "-WRONGPASS"));
+}
+
+TEST(AclCommands, ANewPasswordEndsLoginsOnlyAfterMissedEpochs) {
+  for (uint64_t epoch : {1, 2}) {
+    dialogue d{with_users({{"app", "on nopass ~* +@all"}})};
+    EXPECT_EQ(d.call({"AUTH", "app", "x"}), "+OK\r\n");
+    show_users(d, {{"app", with_password("new")}}, epoch);
+    EXPECT_EQ(d.call({"PING"}), epoch == 1 ? "+PONG\r\n" : "-NOAUTH the user 'app' was deleted or replaced\r\n");
+  }
+}
+
+TEST(AclCommands, ANodeThatStartsWithAnOldRingKeepsNoLoginThatTheNewOneRefuses) {
+  auto opts = test_options();
+  opts.starting = true;
+  dialogue d{opts};
+  show_users(d, {{"default", with_password("new")}}, 1);
+  EXPECT_TRUE(contains(d.call({"PING"}), "-NOAUTH"));
+}
+
+TEST(AclCommands, OnlyChangedUsersAreParsedAgain) {
+  dialogue d{with_users({{"a", "on"}, {"b", "on"}})};
+  auto before = d.env.users();
+  std::weak_ptr<const acl::user> changed = before->find("b");
+  show_users(d, {{"a", "on"}, {"b", "off"}}, 1);
+  EXPECT_EQ(d.env.users()->find("a"), before->find("a"));
+  before.reset();
+  EXPECT_TRUE(changed.expired());
+}
+
 TEST(AclCommands, RequirepassIsThePasswordOfTheDefaultUser) {
   dialogue d;
   EXPECT_EQ(d.call({"CONFIG", "GET", "requirepass"}), "*2\r\n$11\r\nrequirepass\r\n$0\r\n\r\n");
@@ -121,12 +178,12 @@ TEST(AclCommands, RequirepassIsThePasswordOfTheDefaultUser) {
   EXPECT_EQ(d.heard(), "+OK\r\n");
   EXPECT_TRUE(contains(d.call({"CONFIG", "GET", "requirepass"}), "(hidden)"));
   EXPECT_EQ(d.call({"PING"}), "+PONG\r\n") << "who was there before stays";
-  dialogue fresh{with_users(d.env.view().stored)};
+  dialogue fresh{with_users(d.env.users()->stored())};
   EXPECT_EQ(fresh.call({"PING"}), nobody);
   d.send({"CONFIG", "SET", "requirepass", ""});
   agree(d);
   EXPECT_EQ(d.heard(), "+OK\r\n");
-  dialogue open{with_users(d.env.view().stored)};
+  dialogue open{with_users(d.env.users()->stored())};
   EXPECT_EQ(open.call({"PING"}), "+PONG\r\n");
 }
 

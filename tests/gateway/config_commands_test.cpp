@@ -52,9 +52,13 @@ TEST(ConfigCommands, ScriptTimesAreSettingsOfTheCluster) {
   EXPECT_EQ(d.call({"CONFIG", "GET", "lua-time-limit"}), "*2\r\n$14\r\nlua-time-limit\r\n$2\r\n10\r\n");
   EXPECT_TRUE(contains(d.call({"CONFIG", "GET", "script-cpu-limit"}), "60000"));
   EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "script-cpu-limit", "0"}), "must be between 1 and"));
-  EXPECT_EQ(d.call({"CONFIG", "SET", "lua-time-limit", "10"}), "+OK\r\n");
+  d.send({"CONFIG", "SET", "lua-time-limit", "10"});
+  auto same = d.confirm_ring();
+  EXPECT_TRUE(same.as<user_update>().prepare().changes.empty());
+  d.store_change(same);
+  EXPECT_EQ(d.heard(), "+OK\r\n");
   d.send({"CONFIG", "SET", "lua-time-limit", "5000", "script-cpu-limit", "7"});
-  auto asked = d.port.take_question();
+  auto asked = d.confirm_ring();
   auto changes = asked.as<user_update>().prepare().changes;
   ASSERT_EQ(changes.size(), 2U);
   EXPECT_EQ(changes[0].name + "=" + changes[0].after, "busy-reply-threshold=") << "the default is not stored";
@@ -64,12 +68,11 @@ TEST(ConfigCommands, ScriptTimesAreSettingsOfTheCluster) {
 TEST(ConfigCommands, AnOutdatedChangeOfTheClusterIsRepeated) {
   dialogue d;
   d.send({"CONFIG", "SET", "script-cpu-limit", "7"});
-  auto sequence = d.port.take_question().sequence;
-  d.talk.on_reply(sequence, 0, error_reply(errc::stale_epoch));
-  EXPECT_TRUE(std::holds_alternative<delay_request>(d.port.take_question().request));
-  d.talk.on_reply(sequence, 1, {});
-  EXPECT_TRUE(std::holds_alternative<user_update>(d.port.take_question().request));
-  d.talk.on_reply(sequence, 0, {});
+  auto outdated = d.confirm_ring();
+  d.talk.on_reply(outdated.sequence, outdated.part, error_reply(errc::stale_epoch));
+  auto again = d.confirm_ring();
+  EXPECT_EQ(again.as<user_update>().prepare().changes.size(), 1U);
+  d.store_change(again);
   EXPECT_EQ(d.heard(), "+OK\r\n");
 }
 

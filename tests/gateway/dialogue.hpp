@@ -163,6 +163,19 @@ public:
     send(args);
     return heard();
   }
+  /// Confirms the ring for a command that changes users or settings. @returns its next request, which has the change.
+  scripted_port::question confirm_ring() {
+    auto asked = port.take_question();
+    talk.on_reply(asked.sequence, asked.part, {});
+    return port.take_question();
+  }
+  /// Answers such a request, and the roll call after it.
+  void store_change(const scripted_port::question& change) {
+    talk.on_reply(change.sequence, change.part, {});
+    auto spread = port.take_question();
+    talk.on_reply(spread.sequence, spread.part, {});
+    go_on();
+  }
   size_t waiting() const { return input_.size(); }
 
   environment env;

@@ -163,6 +163,7 @@ const std::map<std::string, directive_handler>& directive_handlers() {
     {"logfile", set_log_file},
     {"databases", set_databases},
     {"maxclients", set_maxclients},
+    {"timeout", [](auto& x, auto& s) { return assign_value(s.idle_timeout_s, number_value(x, 0, INT32_MAX)); }},
     {"rename-command", disable_command},
     {"unixsocket", set_unix_socket},
     {"unixsocketperm", set_unix_socket_permissions},

@@ -24,7 +24,8 @@ struct redis_settings {
   nlohmann::json config = nlohmann::json::object(); ///< Fields of the configuration, which override those of --config.
   uint64_t maxmemory = 0;                           ///< In bytes.
   uint16_t tls_port = 0;                            ///< A port beside that for clients, for TLS only.
-  std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max;
+  std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max,
+      idle_timeout_s;
   std::optional<bool> certificate_names_user; ///< tls-auth-clients-user. Absent: as in --config.
   gateway::acl::disabled_commands disabled;
   std::string unix_socket;              ///< An absolute path, or empty.

@@ -23,7 +23,6 @@ const std::vector<unused_directives>& all_unused_directives() {
        "backups"},
       {logged, "daemonize=no pidfile= supervised syslog-*",
        "crema stays in the foreground, for a supervisor such as systemd or Docker"},
-      {logged, "timeout=0", "crema does not close idle connections"},
       {logged, "proto-max-bulk-len client-query-buffer-limit client-output-buffer-limit maxmemory-clients=0",
        "crema has fixed limits for clients, such as 16 MiB for a string"},
       {logged, "min-replicas-to-write=0 min-slaves-to-write=0",
