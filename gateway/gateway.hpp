@@ -30,8 +30,8 @@ public:
   /// answer. May be called twice.
   void stop();
   /// Commands wait while the node starts. A drained node closes connections after their next reply, or idle ones a
-  /// second later. A node that steps aside closes them at once. Both answer only operators on new connections. Call it
-  /// from one thread at a time.
+  /// second later. A node that steps aside closes them at once. On new connections, both answer only operators and
+  /// redirect clients for Redis Cluster. Call it from one thread at a time.
   void set_condition(const protocol::node_condition& condition);
 
   /// The interface through which this node's actors reach the clients. It lives as long as the gateway.
@@ -45,6 +45,8 @@ public:
   uint16_t http_port() const;
   /// RESP connections.
   size_t clients() const;
+  /// True if a client has read the slots of Redis Cluster at any node.
+  bool knows_cluster_clients() const;
 
 private:
   struct implementation;

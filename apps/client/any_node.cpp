@@ -100,7 +100,8 @@ std::vector<address> nodes_to_ask(const std::vector<address>& given) {
 }
 
 bool may_do_elsewhere(const std::string& error) {
-  return error.rfind("NOQUORUM ", 0) == 0 || error.rfind("DRAINED ", 0) == 0 || error.rfind("BUSY ", 0) == 0;
+  return error.rfind("NOQUORUM ", 0) == 0 || error.rfind("DRAINED ", 0) == 0 || error.rfind("MOVED ", 0) == 0 ||
+         error.rfind("BUSY ", 0) == 0;
 }
 
 node_search::node_search(const std::vector<address>& given, std::chrono::milliseconds timeout)

@@ -232,6 +232,8 @@ int running_node::run() {
   } else {
     self_.log->critical("{}", signal.error().text);
   }
+  if (signal && ring_.get()->find(env_->self) == nullptr && clients_.knows_cluster_clients())
+    redirect_last_clients();
   stop(signal.has_value());
   watch_data();
   return signal ? node_ok : node_failed;
@@ -357,6 +359,17 @@ result<void> running_node::listen_for_peers() {
   return {};
 }
 
+/// Some clients for Redis Cluster reconnect to a node that has left for ever, unless it redirects them before it stops.
+/// A signal ends the wait.
+void running_node::redirect_last_clients() {
+  constexpr std::chrono::seconds wait_min{3}, wait_max{20};
+  self_.log->info("redirecting clients for Redis Cluster for up to {} s before the stop", wait_max.count());
+  auto begun = std::chrono::steady_clock::now();
+  self_.poll_until(watch_interval, [&] {
+    return std::chrono::steady_clock::now() - begun >= (clients_.clients() > 0 ? wait_max : wait_min);
+  });
+}
+
 /// Gives clients time to move to other nodes, and peers time to finish their requests here.
 void running_node::send_clients_away() {
   constexpr std::chrono::milliseconds clients_leave{1000}, requests_end{300}, poll_interval{5};
@@ -364,7 +377,9 @@ void running_node::send_clients_away() {
   caf::anon_send(root_, stop_soon{});
   auto begun = std::chrono::steady_clock::now();
   auto passed = [&] { return std::chrono::steady_clock::now() - begun; };
-  while ((clients_.clients() > 0 && passed() < clients_leave) || (has_peers && passed() < requests_end))
+  // A cluster client that was disconnected comes back to be redirected.
+  auto expects_clients = [&] { return clients_.clients() > 0 || (has_peers && clients_.knows_cluster_clients()); };
+  while ((expects_clients() && passed() < clients_leave) || (has_peers && passed() < requests_end))
     std::this_thread::sleep_for(poll_interval);
 }
 

@@ -71,6 +71,7 @@ private:
   void watch_losses();
   node_hooks::node_view view_for_hooks(std::set<peer_call> calls) const;
   void dial_moved(const node_hooks::node_view& view);
+  void redirect_last_clients();
   void send_clients_away();
   void stop(bool has_served);
 

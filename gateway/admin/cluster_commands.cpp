@@ -1,12 +1,9 @@
-// CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and nobody is ever sent
-// elsewhere (MOVED). So clients that add up DBSIZE or SCAN over all masters are right only if there is one master. That
-// is the default; `cluster-clients owners` sends them straight to an owner of each key instead.
-// With `cluster-enabled no`, these commands fail as they do on a single Redis server.
+// CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and only a drained one sends
+// them elsewhere (redirection.hpp). With `cluster-enabled no`, these commands fail as they do on a single Redis server.
+#include "gateway/admin/served_slots.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/requester.hpp"
-#include "protocol/ring/cluster_clients.hpp"
-#include "protocol/ring/even_leaders.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <fmt/format.h>
@@ -20,69 +17,6 @@ namespace crema::gateway::resp {
 namespace {
 
 using protocol::slot_count;
-
-/// Consecutive slots that one node serves.
-struct slot_range {
-  uint32_t first, last;
-  size_t node; ///< Its place in the view.
-};
-
-/// Who serves which slots, by one view: the next one may have other nodes.
-struct served_slots {
-  const cluster_view& view;
-  std::vector<bool> up; ///< By the places of nodes in the view.
-  std::vector<slot_range> ranges;
-
-  /// A node without slots is shown as a replica of the first master.
-  bool is_replica_of(size_t node, size_t master) const { return !serves(node) && master == ranges.front().node; }
-  bool serves(size_t node) const {
-    return std::any_of(ranges.begin(), ranges.end(), [node](const slot_range& x) { return x.node == node; });
-  }
-};
-
-/// The possible masters of each partition of the default bucket, whose keys these clients use, as places in the view.
-/// They are its owners that are up, or else any node that is. In a strong bucket only the first counts: the primary.
-protocol::ring_table master_candidates(const served_slots& all) {
-  const auto& view = all.view;
-  auto has_primaries = view.default_bucket().has_primaries();
-  protocol::ring_table rows;
-  for (size_t first = 0; first < view.owners.size(); first += view.copies) {
-    auto& row = rows.emplace_back();
-    for (auto i = first; i < first + view.copies && (row.empty() || !has_primaries); ++i)
-      if (all.up[view.owners[i]])
-        row.push_back(static_cast<node_id>(view.owners[i]));
-    if (row.empty()) {
-      auto any = std::find(all.up.begin(), all.up.end(), true);
-      row.push_back(static_cast<node_id>(any != all.up.end() ? any - all.up.begin() : view.owners[first]));
-    }
-  }
-  return rows;
-}
-
-served_slots find_served_slots(const environment& env) {
-  served_slots all{env.view(), {}, {}};
-  auto names = env.facts().members_up();
-  std::map<node_id, uint32_t> weights;
-  for (const auto& node : all.view.nodes) {
-    weights[static_cast<node_id>(all.up.size())] = node.weight;
-    all.up.push_back(names.empty() || names.count(node.name) > 0);
-  }
-  auto candidates = master_candidates(all);
-  if (!candidates.empty() && !protocol::has_slots_by_owner(*env.settings(), env.opts().slots_by_owner)) {
-    all.ranges.push_back({0, slot_count - 1, to_index(candidates.front().front())});
-    return all;
-  }
-  auto slots = slot_count / env.opts().partitions;
-  uint32_t first = 0;
-  for (auto master : protocol::even_leaders(candidates, weights)) {
-    if (!all.ranges.empty() && all.ranges.back().node == to_index(master))
-      all.ranges.back().last += slots;
-    else
-      all.ranges.push_back({first, first + slots - 1, to_index(master)});
-    first += slots;
-  }
-  return all;
-}
 
 result<uint32_t> parse_slot(std::string_view text) {
   CREMA_TRY(auto number, parse_integer(text));
@@ -136,6 +70,13 @@ result<void> if_enabled(call& c) {
   }
 }
 
+void note_cluster_client(const call& c) {
+  const auto& nodes = c.env.view().nodes;
+  auto own = std::find_if(nodes.begin(), nodes.end(), [&c](const auto& x) { return x.name == c.env.opts().node; });
+  if (auto added = c.env.cluster_clients.add(c.client.info, own != nodes.end() ? own->host : ""); !added.empty())
+    c.env.peers.share_slot_readers(added);
+}
+
 void cluster_keyslot(call& c) { c.reply.integer(protocol::slot_of(c.args[2])); }
 
 void cluster_myid(call& c) { c.reply.bulk(id_of_node(c.env.opts().cluster, c.env.opts().node)); }
@@ -150,6 +91,7 @@ void cluster_myshardid(call& c) {
 }
 
 void cluster_slots(call& c) {
+  note_cluster_client(c);
   const auto& env = c.env;
   auto all = find_served_slots(env);
   const auto& nodes = all.view.nodes;
@@ -177,6 +119,7 @@ void cluster_slots(call& c) {
 }
 
 void cluster_shards(call& c) {
+  note_cluster_client(c);
   const auto& env = c.env;
   auto all = find_served_slots(env);
   std::vector<std::vector<slot_range>> by_node(all.view.nodes.size());
@@ -206,6 +149,8 @@ void cluster_shards(call& c) {
 }
 
 void cluster_nodes(call& c) {
+  if (!c.client.info.library.empty() || !c.client.info.name.empty()) // Operators use this command too.
+    note_cluster_client(c);
   const auto& env = c.env;
   auto all = find_served_slots(env);
   std::string text;

@@ -75,6 +75,7 @@ public:
   size_t outstanding() const { return requests_.outstanding(); }
   bool has_done_its_work() const { return dispatcher_.has_done_its_work(); }
   bool asked_by_operator() const { return dispatcher_.asked_by_operator(); }
+  const redirection& redirects() const { return dispatcher_.redirects(); }
 
   environment& env() const { return client_.env; }
   client_state& client() { return client_; }

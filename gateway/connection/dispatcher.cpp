@@ -33,7 +33,7 @@ bool dispatcher::try_run(const argument_views& parsed, std::string_view text, bo
     return false;
   client_.stats.commands.add(1);
   client_.note_command(current_);
-  if (is_sent_away())
+  if (is_sent_away(args))
     return true;
   if (client_.replies == reply_mode::skip_next)
     client_.replies = reply_mode::skipping;
@@ -127,7 +127,7 @@ std::string_view dispatcher::busy_text_for(const command& spec) const {
 
 /// A client that connected while the node was drained is not served. One that connected earlier is, and is disconnected
 /// after its reply (client_socket.cpp). A client beyond max_clients is served only if another one has left since.
-bool dispatcher::is_sent_away() {
+bool dispatcher::is_sent_away(const argument_views& args) {
   auto& info = client_.info;
   auto& env = client_.env;
   auto by_operator = current_ != nullptr && current_->has(flag::for_operators | flag::served_when_drained);
@@ -135,11 +135,22 @@ bool dispatcher::is_sent_away() {
     by_operator = current_ == nullptr || !current_->has(flag::pubsub);
   (by_operator ? asked_by_operator_ : asked_for_data_) = true;
   asked_as_sentinel_ = asked_as_sentinel_ || info.on_sentinel_port || (by_operator && current_->group == "sentinel");
-  if (by_operator || !(info.late || info.beyond))
+  if (by_operator)
     return false;
-  if (info.late && env.drained()) {
-    break_off(env.drained_text());
-    return true;
+  if (env.drained()) {
+    auto verdict = current_ != nullptr ? redirects_.judge(*current_, args) : redirection::verdict{};
+    if (verdict.what == redirection::action::move) {
+      reject(verdict.error);
+      return true;
+    }
+    if (verdict.what == redirection::action::hang_up) {
+      client_.closing = true;
+      return true;
+    }
+    if (verdict.what == redirection::action::none && info.late) {
+      break_off(env.drained_text());
+      return true;
+    }
   }
   info.beyond = info.beyond && !env.take_place();
   if (info.beyond) {
@@ -290,7 +301,8 @@ void dispatcher::break_off(std::string_view error) {
 }
 
 bool dispatcher::has_done_its_work() const {
-  if (current_ == nullptr || client_.token_due || client_.multi.open || !client_.multi.watched.empty())
+  if (current_ == nullptr || client_.token_due || client_.multi.open || !client_.multi.watched.empty() ||
+      (client_.env.drained() && redirects_.applies()))
     return false;
   return current_->has(flag::ends_work) || (current_->is_about_data() && !current_->has(flag::at_exec));
 }

@@ -1,6 +1,7 @@
 // Decides, by the flags of a command, whether it runs now, waits, is queued for EXEC or is rejected.
 #pragma once
 
+#include "gateway/admin/redirection.hpp"
 #include "gateway/dispatch/requester.hpp"
 
 #include <string_view>
@@ -28,13 +29,14 @@ public:
   bool has_done_its_work() const;
   /// True if the client has sent only the commands of operators.
   bool asked_by_operator() const { return asked_by_operator_ && !asked_for_data_; }
+  const redirection& redirects() const { return redirects_; }
 
 private:
   const argument_views& look_up(const argument_views& args);
   bool shed();
   bool must_wait(const command& spec, const argument_views& args);
   std::string_view busy_text_for(const command& spec) const;
-  bool is_sent_away();
+  bool is_sent_away(const argument_views& args);
   void run(const argument_views& args, std::string_view text);
   void run_unknown(const argument_views& args);
   result<void> admit(call& c);
@@ -44,6 +46,7 @@ private:
   client_state& client_;
   pipeline& pipeline_;
   requester& requests_;
+  redirection redirects_{client_};
   const command* current_ = nullptr; // The command that runs, or ran last; null if it is unknown.
   argument_views explained_args_;    // Not empty if current_ is the argument of KV.EXPLAIN.
   size_t shed_ = 0;                  // Overdue commands whose errors are not written yet.

@@ -19,6 +19,7 @@
 #include "gateway/context/scan_cursors.hpp"
 #include "gateway/context/script_cache.hpp"
 #include "gateway/context/server_hooks.hpp"
+#include "gateway/context/slot_readers.hpp"
 #include "gateway/context/view_news.hpp"
 
 #include <atomic>
@@ -95,6 +96,7 @@ public:
 
   // The tables that connections share. Each does its own locking.
   client_list clients;
+  slot_readers cluster_clients;
   client_pause pause;
   channel_table channels;
   tracking_totals tracking;

@@ -3,6 +3,7 @@
 #include "base/work_limit.hpp"
 #include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/function_dump.hpp"
+#include "gateway/dispatch/repeated_edits.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/script_kill.hpp"
 #include "gateway/dispatch/settings_edit.hpp"
@@ -15,10 +16,12 @@ using commands::function_library;
 using library_compiler = std::function<result<function_library>(const std::string& code)>;
 
 /// @param apply runs on another thread, because compiling is slow.
-void edit_libraries(call& c, std::function<result<std::string>(settings_draft&, const library_compiler&)> apply) {
-  edit_settings(c, [apply = std::move(apply), facts = c.env.opts().facts](settings_draft& settings) {
+void edit_libraries(call& c, bool is_idempotent,
+                    std::function<result<std::string>(settings_draft&, const library_compiler&)> apply) {
+  settings_edit edit = [apply = std::move(apply), facts = c.env.opts().facts](settings_draft& settings) {
     return apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); });
-  });
+  };
+  edit_settings(c, is_idempotent ? std::move(edit) : once_per_master(c, std::move(edit)));
 }
 
 void remove_all_libraries(settings_draft& settings) {
@@ -36,25 +39,22 @@ result<void> function_load(call& c) {
     if (!iequals(c.args[i], "replace"))
       return fail("ERR Unknown option given: " + std::string{c.args[i].substr(0, 128)});
   auto replaces = c.args.size() > 3;
-  if (replaces)
-    for (const auto& x : stored_libraries(*c.env.settings()))
-      if (x.code == c.args.back()) {
-        c.reply.bulk(x.name);
-        return {};
-      }
-  edit_libraries(
-      c, [replaces, code = std::string{c.args.back()}](auto& settings, const auto& compile) -> result<std::string> {
-        CREMA_TRY(auto library, compile(code));
-        if (remove_library(settings, library.name) && !replaces)
-          return fail("ERR Library '" + library.name + "' already exists");
-        CREMA_CHECK(add_library(settings, library));
-        return library.name;
-      });
+  auto load = [replaces, code = std::string{c.args.back()}](auto& draft, const auto& compile) -> result<std::string> {
+    for (const auto& x : stored_libraries(draft.before))
+      if (replaces && x.code == code) // Applications repeat the command at each start.
+        return std::string{x.name};
+    CREMA_TRY(auto library, compile(code));
+    if (remove_library(draft, library.name) && !replaces)
+      return fail("ERR Library '" + library.name + "' already exists");
+    CREMA_CHECK(add_library(draft, library));
+    return library.name;
+  };
+  edit_libraries(c, replaces, std::move(load));
   return {};
 }
 
 void function_delete(call& c) {
-  edit_libraries(c, [name = std::string{c.args[2]}](auto& settings, const auto&) -> result<std::string> {
+  edit_libraries(c, false, [name = std::string{c.args[2]}](auto& settings, const auto&) -> result<std::string> {
     if (!remove_library(settings, name))
       return fail("ERR Library not found");
     return "";
@@ -66,7 +66,7 @@ result<void> function_flush(call& c) {
     return too_many_arguments(c);
   if (c.args.size() == 3 && !iequals(c.args[2], "sync") && !iequals(c.args[2], "async"))
     return fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-  edit_libraries(c, [](auto& settings, const auto&) {
+  edit_libraries(c, true, [](auto& settings, const auto&) {
     remove_all_libraries(settings);
     return "";
   });
@@ -80,7 +80,7 @@ result<void> function_restore(call& c) {
   if (policy != "append" && policy != "replace" && policy != "flush")
     return fail("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   CREMA_TRY(auto codes, read_library_dump(c.args[2]));
-  edit_libraries(c, [policy, codes = std::move(codes)](auto& settings, const auto& compile) -> result<std::string> {
+  auto restore = [policy, codes = std::move(codes)](auto& settings, const auto& compile) -> result<std::string> {
     if (policy == "flush")
       remove_all_libraries(settings);
     std::map<std::string, function_library> restored;
@@ -93,7 +93,8 @@ result<void> function_restore(call& c) {
     for (const auto& [name, library] : restored)
       CREMA_CHECK(add_library(settings, library));
     return "";
-  });
+  };
+  edit_libraries(c, policy != "append", std::move(restore));
   return {};
 }
 

@@ -347,6 +347,8 @@ void client_socket::leave_if_idle() {
     return close();
   if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
+  if (env().drained() && pops().empty() && redirects().keeps_idle())
+    return;
   eof_ = true;
   check_end();
 }

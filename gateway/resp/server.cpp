@@ -245,7 +245,9 @@ void server::accepted(door& at, const error& e, tcp::socket socket) {
     send_away(socket, "-DENIED " + why + "\r\n");
   } else if (responsive_.empty()) {
     env_.counters.rejected.fetch_add(1, std::memory_order_relaxed);
-    send_away(socket, "-" + env_.drained_text() + "\r\n");
+    // A client for Redis Cluster reads the slots again after a failed connection, but not after DRAINED.
+    auto may_read_slots = env_.cluster_clients.has_host_of(describe_client(at, socket));
+    send_away(socket, may_read_slots ? "" : "-" + env_.drained_text() + "\r\n");
   } else {
     auto info = describe_client(at, socket);
     info.beyond = !env_.take_place();

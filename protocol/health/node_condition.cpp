@@ -234,6 +234,7 @@ node_condition assess(const ring& ring, const node_facts& facts) {
 
   // Unfit peers do not lower the standing: clients of a cluster whose disks all hang have nowhere better to go.
   const auto* me = ring.find(facts.self);
+  x.leaves = me == nullptr || me->state == member_state::leaving;
   auto is_absent =
       x.starting || x.refuses_clients() || me == nullptr || !me->votes() || another_zone_serves_better(ring, facts);
   x.standing = is_absent ? node_standing::absent : standing_among(ring, without_avoiding(facts.up, facts));
@@ -260,6 +261,9 @@ node_condition assess(const ring& ring, const node_facts& facts) {
   if (!serves_a_key)
     x.no_quorum = why_no_quorum(ring, facts, x.strong_outage);
 
+  for (auto node : facts.up)
+    if (fit.count(node) == 0 || facts.drained.count(node) > 0)
+      x.shunned.insert(node);
   fit.erase(facts.self);
   x.others = addresses_for_clients(ring, facts, fit);
   x.others_serve = !x.others.empty() && serve_by_themselves(ring, facts, fit);

@@ -39,6 +39,7 @@ struct node_facts {
 struct node_condition {
   bool starting = false;
   bool drained = false;
+  bool leaves = false; ///< The node is leaving the cluster, or has left it.
   own_fault fault;
   node_standing standing = node_standing::majority;
   std::string no_quorum;                     ///< Why the node can serve no key at all; empty: it can.
@@ -46,6 +47,7 @@ struct node_condition {
   std::string strong_outage;                 ///< Describes a strong bucket among them that has served before.
   std::string others;                        ///< Where clients can go instead: "n2 at 10.0.0.2:6401, ...".
   bool others_serve = false;                 ///< The fit peers could do without this node.
+  std::set<node_id> shunned;                 ///< Drained and unfit nodes, to which no client is to be sent.
 
   std::map<bucket_id, std::string> unwritable; ///< Buckets at the limit for tombstones, with the cause and the cure.
 

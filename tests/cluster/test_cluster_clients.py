@@ -1,8 +1,18 @@
 """What clients in the mode for Redis Cluster are told. One of them is in test_applications.py."""
 
-import resp
-from harness import SLOWNESS, ClusterCase, wait_until
+import concurrent.futures
+import os
+import pathlib
+import subprocess
+import unittest
 
+import resp
+from harness import SANITIZED, SLOWNESS, ClusterCase, child_setup, wait_until
+
+SOON = 40 * SLOWNESS
+APPLICATIONS = pathlib.Path(__file__).with_name("applications")
+STRONG = [{"name": "app", "db": 0, "mode": "strong"}]
+LIBRARY = "#!lua name=counter\nredis.register_function('add', function(keys) return redis.call('incr', keys[1]) end)"
 BUCKETS = [{"name": "default", "db": 0, "sloppy": False}, {"name": "other", "db": 1, "mode": "strong"}]
 
 
@@ -82,3 +92,131 @@ class ClusterClients(ClusterCase):
         self.assertEqual(node.ask("CLUSTER", "COUNTKEYSINSLOT", slot), 50)
         self.assertEqual(len(node.ask("CLUSTER", "GETKEYSINSLOT", slot, 7)), 7)
         self.assertIsInstance(node.ask("CLUSTER", "COUNTKEYSINSLOT", 16384), resp.Error)
+
+
+def named_ports(node):
+    return {port for _, _, *members in node.ask("CLUSTER", "SLOTS") for _, port, *_ in members}
+
+
+def ask_as(library, node, *commands):
+    with node.client() as client:
+        client.call("CLIENT", "SETINFO", "LIB-NAME", library)
+        return client.pipeline(commands)
+
+
+class Redirections(ClusterCase):
+    TIMEOUT = 180
+
+    def test_a_drained_node_that_has_restarted_knows_the_cluster_clients(self):
+        cluster = self.cluster(buckets=STRONG, cluster_clients="owners")
+        first, drained = cluster["n1"], cluster["n3"]
+        ask_as("sharded", first, ("CLUSTER", "SLOTS"))
+        drained.terminate()
+        drained.start()
+        cluster.wait_ready()
+        self.assertEqual(first.ctl("drain", "n3").returncode, 0)
+        wait_until(lambda: ask_as("sharded", drained, ("GET", "k"))[0].code == "MOVED", SOON, "the client is redirected")
+        begun, queued, ended = ask_as("sharded", drained, ("MULTI",), ("INCR", "k"), ("EXEC",))
+        self.assertEqual(begun, "OK")
+        self.assertIn(queued, [f"MOVED 7629 127.0.0.1:{cluster[name].port}" for name in ("n1", "n2")])
+        self.assert_error(ended, "EXECABORT")
+        self.assert_error(ask_as("plain", drained, ("GET", "k"))[0], "DRAINED")
+        self.assert_error(drained.ask("GET", "k"), "DRAINED")
+        wait_until(lambda: all(drained.port not in named_ports(node) for node in cluster), SOON, "no node names the drained one")
+        self.assertEqual(first.ctl("undrain", "n3").returncode, 0)
+        wait_until(lambda: drained.port in named_ports(first), SOON, "it is named again")
+
+    def test_each_master_accepts_a_change_of_functions_once(self):
+        cluster = self.cluster(buckets=STRONG, cluster_clients="owners")
+        for node in cluster:
+            ask_as("sharded", node, ("CLUSTER", "SLOTS"))
+
+        def at_all(*command, library="sharded", workers=1):
+            with concurrent.futures.ThreadPoolExecutor(workers) as pool:
+                return list(pool.map(lambda node: ask_as(library, node, command)[0], cluster))
+
+        def exists(replies):
+            return [isinstance(x, resp.Error) and "already exists" in x for x in replies]
+        wait_until(lambda: cluster["n1"].ask("SET", "k", 1) == "OK", SOON, "the bucket serves")
+        for workers in (1, 3):
+            self.assertEqual(at_all("FUNCTION", "LOAD", LIBRARY, workers=workers), [b"counter"] * 3)
+            self.assertEqual(exists(at_all("FUNCTION", "LOAD", LIBRARY)), [True] * 3)
+            dump = cluster["n1"].ask("FUNCTION", "DUMP")
+            self.assertEqual(at_all("FUNCTION", "DELETE", "counter", workers=workers), ["OK"] * 3)
+            self.assertEqual(at_all("FUNCTION", "DELETE", "counter"), ["ERR Library not found"] * 3)
+            for command in (("FUNCTION", "RESTORE", dump), ("FUNCTION", "FLUSH"), ("FLUSHALL",), ("SCRIPT", "FLUSH")):
+                self.assertEqual(at_all(*command, workers=workers), ["OK"] * 3, command[:2])
+            self.assertEqual([len(x) for x in at_all("SCRIPT", "LOAD", "return 1", workers=workers)], [40] * 3)
+        self.assertEqual(exists(at_all("FUNCTION", "LOAD", LIBRARY, library="plain")), [False, True, True])
+
+
+class Libraries(ClusterCase):
+    """Debian's redis-py and node-redis, which read the slots again only when they are redirected or a connection fails."""
+    TIMEOUT = 240
+
+    def start_applications(self, seed):
+        self.applications = []
+        environment = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
+        for probe, program in ((("/usr/bin/python3", "-c", "import redis.cluster"), "cluster_counter.py"),
+                               (("/usr/bin/node", "-e", "require('redis')"), "cluster_counter.js")):
+            if not os.path.exists(probe[0]) or subprocess.run(probe, capture_output=True, env=environment).returncode != 0:
+                self.skipTest(f"{program} needs a package that this machine lacks")
+            self.applications.append(self.enterContext(subprocess.Popen(
+                [probe[0], APPLICATIONS / program, str(seed.port)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                env=environment, preexec_fn=child_setup())))
+            self.addCleanup(self.applications[-1].kill)
+        self.wait_for_success()
+
+    def succeeds(self):
+        for application in self.applications:
+            print(file=application.stdin, flush=True)
+        outcomes = [application.stdout.readline() for application in self.applications]
+        if outcomes != ["ok\n"] * 2:
+            self.say(outcomes)
+        return outcomes == ["ok\n"] * 2
+
+    def wait_for_success(self):
+        """A drained node still answers once on each old connection, so one round proves nothing."""
+        wait_until(lambda: all(self.succeeds() for _ in range(3)), SOON, "the applications work")
+
+    def master_and_other(self, cluster):
+        wait_until(lambda: cluster["n1"].ask("SET", "k", 1) == "OK", SOON, "the bucket serves")
+        port = cluster["n1"].ask("CLUSTER", "SLOTS")[0][2][1]
+        return sorted(cluster, key=lambda node: node.port != port)[:2]
+
+    def test_they_leave_a_drained_master(self):
+        for masters in ("one_master", "owners"):
+            cluster = self.cluster(buckets=STRONG, cluster_clients=masters)
+            master, other = self.master_and_other(cluster)
+            self.start_applications(other)
+            self.assertEqual(other.ctl("drain", master.name).returncode, 0)
+            self.wait_for_success()
+            cluster.stop()
+
+    @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
+    def test_they_leave_a_master_whose_disk_hangs(self):
+        cluster = self.cluster(start=False, buckets=[{**STRONG[0], "transactions": "bucket"}])
+        library = cluster.directory / "hold_sync.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        for node in cluster:
+            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(cluster.directory / f"hold-{node.name}")}
+        master, other = self.master_and_other(cluster.start())
+        self.start_applications(other)
+        (cluster.directory / f"hold-{master.name}").touch()
+        wait_until(lambda: str(master.ask("PING")).startswith("DRAINED"), SOON, "the master steps aside")
+        self.wait_for_success()
+
+    def test_they_leave_a_node_that_leaves(self):
+        cluster = self.cluster(4, buckets=STRONG, cluster_clients="owners")
+        leaver, other = self.master_and_other(cluster)
+        self.start_applications(other)
+        wait_until(lambda: all(other.ctl(*words).returncode == 0 for words in (("plan", "leave", leaver.name), ("commit",))), SOON,
+                   "the plan is committed", every=0.5)
+
+        def has_left():
+            self.succeeds()
+            return leaver.process.poll() is not None
+        wait_until(has_left, 3 * SOON, "the node has stopped")
+        self.assertEqual(leaver.process.returncode, 0)
+        leaver.process = None
+        self.wait_for_success()

@@ -74,6 +74,8 @@ std::vector<std::string> peer_exchange::snapshot() {
   append_item(contents.back(), findings_item{findings_item::snapshot_end_id, {}});
   if (auto events = env_.opts().events->own(); !events.empty())
     append_item(contents.back(), findings_item{findings_item::events_id, {0, std::move(events)}});
+  if (auto readers = env_.cluster_clients.encoded(); !readers.empty())
+    append_item(contents.back(), findings_item{findings_item::slot_readers_id, {0, std::move(readers)}});
   return contents;
 }
 
@@ -164,6 +166,14 @@ uint16_t peer_exchange::sentinel_port_of(node_id node) const {
   std::lock_guard lock{mutex_};
   auto found = sentinel_ports_.find(node);
   return found != sentinel_ports_.end() ? found->second : 0;
+}
+
+// -- Clients for Redis Cluster ----------------------------------------------------------------------------------------
+
+void peer_exchange::share_slot_readers(const std::string& added) {
+  std::lock_guard lock{mutex_};
+  for (auto node : streams_.receivers())
+    send_item(node, findings_item{findings_item::slot_readers_id, {0, added}});
 }
 
 // -- Cursors ----------------------------------------------------------------------------------------------------------
@@ -364,6 +374,8 @@ void peer_exchange::apply(node_id from, std::string_view content) {
       env_.channels.set_complete(from);
     } else if (told.id == findings_item::cursors_id) {
       on_cursors(from, told.found);
+    } else if (told.id == findings_item::slot_readers_id) {
+      env_.cluster_clients.learn(told.found.lines);
     } else if (told.id == findings_item::events_id) {
       if (auto learned = env_.opts().events->learn(told.found.lines); !learned)
         env_.opts().log->error("from the gateway of member {}: {}", to_index(from), learned.error().text);

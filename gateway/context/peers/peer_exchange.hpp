@@ -36,6 +36,8 @@ public:
   void share_busy_scripts(std::vector<long_scripts::script_ptr> running);
   /// Tells the other holders of the cursors that this node has just issued.
   void share_cursors();
+  /// @param added from slot_readers::add().
+  void share_slot_readers(const std::string& added);
   void share_sentinel_port(uint16_t port);
   /// The last one that the node has told. 0: it has none, or has not told it.
   uint16_t sentinel_port_of(node_id node) const;

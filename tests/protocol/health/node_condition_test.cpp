@@ -44,6 +44,15 @@ TEST_F(NodeCondition, OneUnfitPeerIsLeftOutAndChangesNothingElse) {
   EXPECT_FALSE(now().others_serve);
 }
 
+TEST_F(NodeCondition, ClientsAreNotSentToDrainedOrUnfitNodes) {
+  facts.drained = {a};
+  facts.unfit_peers = {{b, "the disk hangs"}, {c, ""}};
+  EXPECT_EQ(now().shunned, (std::set<node_id>{a, b}));
+  EXPECT_FALSE(now().leaves);
+  cluster.members[0].state = member_state::leaving;
+  EXPECT_TRUE(now().leaves);
+}
+
 TEST_F(NodeCondition, AnUnfitNodeKeepsItsRoleUntilItStepsAside) {
   facts.fault.why = "the disk hangs";
   EXPECT_EQ(now().why_not_ready(), "the disk hangs");
