@@ -46,8 +46,8 @@ void primary_keys::store(key_changes changes, std::vector<commands::key_event> c
       holds.reset();
     if (holds && holds->is_head() && commands::collection_head::may_have_pages(holds->value))
       open.pages().note_pages_of(change.key());
-    if (!missing_.empty())
-      missing_.erase(hash_of_key(change.key()));
+    if (missing_.size() > 0)
+      missing_.on_changed(hash_of_key(change.key()));
     waits.on_changed(change.key());
     open.set(std::move(change.key()), {std::move(holds), replica.time});
   }
@@ -110,13 +110,9 @@ void primary_keys::notify(unsigned event_class, const char* name, const std::str
     events.add(open.at(), {name, key});
 }
 
-/// A key that is written and removed again leaves no trace in the store. So a missing one gets a version here, which is
-/// forgotten when the key changes. To forget it earlier is safe: EXEC does nothing, and its client tries again.
 timestamp primary_keys::watch_missing(const std::string& key, uint64_t now_ms) {
-  if (missing_.size() >= (replica.settings.is_whole_bucket() ? missing_of_bucket_max() : missing_max()))
-    missing_.clear();
   replica.time = next_time(now_ms);
-  return missing_.emplace(hash_of_key(key), replica.time).first->second;
+  return missing_.version_of(hash_of_key(key), replica.time, now_ms, replica.settings.is_whole_bucket());
 }
 
 } // namespace crema::protocol::strong

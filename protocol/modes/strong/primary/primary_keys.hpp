@@ -4,18 +4,14 @@
 
 #include "protocol/modes/strong/blocking/wait_queues.hpp"
 #include "protocol/modes/strong/primary/change_reports.hpp"
+#include "protocol/modes/strong/primary/missing_watches.hpp"
 #include "protocol/modes/strong/primary/snapshots.hpp"
 #include "protocol/modes/strong/transactions/lock_table.hpp"
-
-#include <unordered_map>
 
 namespace crema::protocol::strong {
 
 class primary_keys {
 public:
-  /// Watched keys that do not exist: in one partition of many, and in a whole bucket. Beyond that all are forgotten.
-  static constexpr tunable<size_t> missing_max{1000, 1, 3}, missing_of_bucket_max{100'000, 1, 3};
-
   explicit primary_keys(replica_parts& parts)
       : replica(parts), open(parts), waits(parts.place.roles.term, parts.ticket_ids), views(parts.snapshot_ids) {}
   primary_keys(const primary_keys&) = delete;
@@ -55,7 +51,7 @@ private:
   void erase(const std::string& key);
   void notify(unsigned event_class, const char* name, const std::string& key);
 
-  std::unordered_map<uint64_t, timestamp> missing_; // By the hashes of the keys.
+  missing_watches missing_;
 };
 
 } // namespace crema::protocol::strong
