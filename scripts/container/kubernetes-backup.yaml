@@ -20,7 +20,7 @@ spec:
           restartPolicy: Never
           enableServiceLinks: false # Kubernetes would set variables such as CREMA_PORT.
           automountServiceAccountToken: false
-          securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999}
+          securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, seccompProfile: {type: RuntimeDefault}}
           containers:
             - name: backup
               image: crema # The same as in kubernetes.yaml.

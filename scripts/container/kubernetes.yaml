@@ -49,8 +49,14 @@ spec:
       labels: {app: crema}
     spec:
       enableServiceLinks: false # Kubernetes would set variables such as CREMA_PORT.
-      terminationGracePeriodSeconds: 75 # A stop waits for open pops.
-      securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: OnRootMismatch}
+      terminationGracePeriodSeconds: 80 # The pause before the stop, and a stop that waits for open pops.
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -90,6 +96,9 @@ spec:
           livenessProbe: {httpGet: {path: /live, port: 8390}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 12}
           # A rollout waits until the pod has caught up. With plain /ok-to-stop, one absent pod would take all others out of the Service.
           readinessProbe: {httpGet: {path: /ok-to-stop/node, port: 8390}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 2}
+          # The Service gives the pod new connections until every kube-proxy has learnt that it stops.
+          lifecycle:
+            preStop: {exec: {command: [sleep, "5"]}}
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi} # The caches take a third of it.

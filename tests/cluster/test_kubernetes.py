@@ -50,6 +50,18 @@ class Compose(ClusterCase):
         self.assertEqual(re.search(r'CREMA_BIND: "(.*)"', shared)[1], field(r"--bind=(\S+)"))
 
 
+class Manifests(ClusterCase):
+    def test_pods_meet_the_restricted_policy(self):
+        for manifest in MANIFEST, CRON_JOB:
+            for line in "runAsNonRoot: true", "seccompProfile: {type: RuntimeDefault}", "allowPrivilegeEscalation: false", "drop: [ALL]":
+                self.assertIn(line, manifest)
+
+    def test_a_pod_pauses_before_it_stops_and_still_has_time_for_open_pops(self):
+        pause = int(field(r'preStop: {exec: {command: \[sleep, "(\d+)"'))
+        self.assertGreaterEqual(pause, 2)
+        self.assertGreater(int(field(r"terminationGracePeriodSeconds: (\d+)")) - pause, 60)
+
+
 class Kubernetes(ClusterCase):
     TIMEOUT = 300
 
