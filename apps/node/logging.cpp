@@ -4,10 +4,15 @@
 #include "config/json_text.hpp"
 
 #include <nlohmann/json.hpp>
+#include <spdlog/details/file_helper.h>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
+
+#include <fstream>
+
+#include <sys/stat.h>
 
 namespace crema {
 
@@ -21,6 +26,38 @@ public:
     dest.append(text.data(), text.data() + text.size());
   }
   std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<json_message>(); }
+};
+
+/// Writes to the file that has the name now, as Redis does, so a log can be rotated without a signal.
+class rotatable_sink final : public spdlog::sinks::base_sink<std::mutex> {
+public:
+  explicit rotatable_sink(std::string path) : path_(std::move(path)) { open(); }
+
+protected:
+  void sink_it_(const spdlog::details::log_msg& msg) override {
+    // The old file stays in use while the new one cannot be opened.
+    if (identity() != opened_ && std::ofstream{path_, std::ios::app})
+      open();
+    spdlog::memory_buf_t line;
+    formatter_->format(msg, line);
+    file_.write(line);
+  }
+  void flush_() override { file_.flush(); }
+
+private:
+  std::pair<dev_t, ino_t> identity() const {
+    struct stat found {};
+    return ::stat(path_.c_str(), &found) == 0 ? std::pair{found.st_dev, found.st_ino} : std::pair<dev_t, ino_t>{};
+  }
+
+  void open() {
+    file_.open(path_);
+    opened_ = identity();
+  }
+
+  const std::string path_;
+  spdlog::details::file_helper file_;
+  std::pair<dev_t, ino_t> opened_;
 };
 
 /// Thins out repeated warnings and errors.
@@ -54,7 +91,7 @@ std::shared_ptr<spdlog::logger> make_log(const config::cluster_config& config, c
   spdlog::sink_ptr sink;
   try {
     if (config.logging.file)
-      sink = std::make_shared<spdlog::sinks::basic_file_sink_mt>(*config.logging.file);
+      sink = std::make_shared<rotatable_sink>(*config.logging.file);
     else
       sink = std::make_shared<spdlog::sinks::stderr_color_sink_mt>();
   } catch (const spdlog::spdlog_ex& e) {

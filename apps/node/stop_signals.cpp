@@ -7,6 +7,8 @@
 
 namespace crema {
 
+void ignore_hangups() { std::signal(SIGHUP, SIG_IGN); }
+
 sigset_t block_signals() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -14,6 +16,7 @@ sigset_t block_signals() {
   sigaddset(&signals, SIGINT);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
+  ignore_hangups();
   return signals;
 }
 

@@ -10,6 +10,9 @@
 
 namespace crema {
 
+/// As in Redis, neither a closed terminal nor the reload of a supervisor ends a node.
+void ignore_hangups();
+
 /// To be called before any thread is started. @returns the blocked signals.
 sigset_t block_signals();
 
