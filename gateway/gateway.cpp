@@ -21,6 +21,7 @@ options with_defaults(options opts) {
     buckets.emplace_back().name = "default";
   if (opts.log == nullptr)
     opts.log = spdlog::default_logger();
+  lead_to_loopback(opts, opts.cluster_now);
   return opts;
 }
 
@@ -79,7 +80,10 @@ void gateway::stop() {
   implementation_->web.stop();
 }
 
-void gateway::set_view(cluster_view view) { implementation_->env.set_view(std::move(view)); }
+void gateway::set_view(cluster_view view) {
+  lead_to_loopback(implementation_->env.opts(), view);
+  implementation_->env.set_view(std::move(view));
+}
 
 client_exchange& gateway::exchange() { return implementation_->env.peers; }
 

@@ -1,5 +1,6 @@
 #include "gateway/context/protected_mode.hpp"
 
+#include "base/text.hpp"
 #include "config/listen.hpp"
 
 #include <fmt/format.h>
@@ -9,20 +10,58 @@ namespace crema::gateway {
 
 using boost::asio::ip::tcp;
 
-std::string refusal_of(const resp::environment& env, const tcp::socket& client) {
+namespace {
+
+using boost::asio::ip::address;
+
+/// An IPv4 client of a socket that listens on "::" has a mapped address.
+address unmapped(const address& x) {
+  return x.is_v6() && x.to_v6().is_v4_mapped() ? make_address_v4(boost::asio::ip::v4_mapped, x.to_v6()) : x;
+}
+
+/// The loopback address of a server that listens on all addresses of a family. Empty for other servers.
+std::string loopback_of(const endpoint& server) {
+  auto hosts = split(server.host);
+  auto has = [&hosts](std::string_view host) { return std::count(hosts.begin(), hosts.end(), host) > 0; };
+  return has("0.0.0.0") ? "127.0.0.1" : has("::") ? "::1" : "";
+}
+
+bool has_anonymous_user(const acl::stored_users& users) {
+  auto [first, last] = users.equal_range(std::string{acl::user_table::default_name});
+  return acl::user_table{acl::stored_users{first, last}}.anonymous_user() != nullptr;
+}
+
+} // namespace
+
+std::string refusal_of(const resp::environment& env, const tcp::socket& client, const endpoint& server) {
   if (!env.opts().protected_mode.value_or(false) || env.users()->anonymous_user() == nullptr)
     return {};
-  boost::system::error_code e;
-  auto from = client.remote_endpoint(e).address();
-  auto here = client.local_endpoint(e).address();
-  if (e || from.is_loopback() || from == here) // The latter: by another address of the same machine.
+  const auto& opts = env.opts();
+  boost::system::error_code from_error, here_error;
+  auto from = unmapped(client.remote_endpoint(from_error).address());
+  auto here = unmapped(client.local_endpoint(here_error).address());
+  if (!from_error && !here_error && (from.is_loopback() || (from == here && loopback_of(server).empty())))
     return {};
+  auto loopback = loopback_of(opts.resp);
   return fmt::format(
       "{} is in protected mode: as long as nobody needs a password, only clients on its own machine are "
-      "let in. Set a password there, for all nodes: redis-cli -h {} -p {} CONFIG SET requirepass "
+      "let in{}. Set a password there, for all nodes: redis-cli -h {} -p {} CONFIG SET requirepass "
       "PASSWORD. Or, in a network where everybody may read and write everything, say \"protected_mode\": "
       "false in the configuration. The options of `crema serve` are --requirepass and --protected-mode no",
-      env.opts().node, here.to_string(), env.opts().resp.port);
+      opts.node, loopback_of(server).empty() ? "" : ", and only through the loopback",
+      loopback.empty() ? std::string{split(opts.resp.host).front()} : loopback, opts.resp.port);
+}
+
+void lead_to_loopback(const options& opts, cluster_view& view) {
+  auto own = std::find_if(view.nodes.begin(), view.nodes.end(), [&](const auto& x) { return x.name == opts.node; });
+  auto loopback = loopback_of(opts.resp);
+  if (!opts.protected_mode.value_or(false) || loopback.empty() || own == view.nodes.end() ||
+      !has_anonymous_user(view.stored))
+    return;
+  auto host = own->host;
+  for (auto& x : view.nodes)
+    if (x.host == host)
+      x.host = loopback;
 }
 
 void warn_of_open_door(const resp::environment& env) {

@@ -45,7 +45,7 @@ struct server::implementation {
       : env(e), shown(std::move(x)), node(backend, port.loop()), data(env, node), users(env, node) {
     host.check = [this](const route& r, const exchange& of) { return check(r, of); };
     port.refusal = [this](const tcp::socket& client) {
-      auto why = refusal_of(env, client);
+      auto why = refusal_of(env, client, env.opts().http);
       return why.empty() ? why : forbidden(why);
     };
     host.tls = env.opts().tls;

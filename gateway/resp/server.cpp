@@ -240,7 +240,7 @@ void server::accepted(door& at, const error& e, tcp::socket socket) {
   }
   out_of_descriptors_ = false;
   env_.counters.accepted.fetch_add(1, std::memory_order_relaxed);
-  if (auto why = at.is_unix ? "" : refusal_of(env_, socket); !why.empty()) {
+  if (auto why = at.is_unix ? "" : refusal_of(env_, socket, env_.opts().resp); !why.empty()) {
     env_.counters.rejected.fetch_add(1, std::memory_order_relaxed);
     send_away(socket, "-DENIED " + why + "\r\n");
   } else if (responsive_.empty()) {
