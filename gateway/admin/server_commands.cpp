@@ -2,6 +2,8 @@
 // them reports a success that a script could take for a file on disk or a key that was moved.
 #include "gateway/dispatch/requester.hpp"
 
+#include "gateway/dispatch/families.hpp"
+
 #include <fmt/format.h>
 
 namespace crema::gateway::resp {
@@ -64,6 +66,8 @@ result<void> run_swapdb(call& c) {
                         "`crema dump --bucket A` and `crema load --bucket B`");
 }
 
+void module_list(call& c) { c.reply.array(0); }
+
 } // namespace
 
 void add_server_commands(command_table& table) {
@@ -74,6 +78,10 @@ void add_server_commands(command_table& table) {
     {"bgrewriteaof", 1, advises | queues_itself, {}, run_bgrewriteaof, "1.0.0",
      "Always fails: a node compacts its files by itself"},
     {"bgsave", -1, advises | queues_itself, {}, run_save, "1.0.0", "Always fails: use `crema backup` or `crema dump`"},
+    {"module", -2, for_operators | container, {}, {}, "4.0.0", "Inspect modules"},
+    {"module|help", 2, any_time | at_exec | for_operators, {}, run_help, "5.0.0", "List the subcommands"},
+    {"module|list", 2, admin | noscript | at_exec | for_operators, {}, module_list, "4.0.0",
+     "Get an empty list, because crema has no modules", tip::any_order},
     {"replicaof", 3, advises | stale, {}, run_replicaof, "5.0.0",
      "Fails unless it is NO ONE: use `crema import` or `crema serve --join`"},
     {"save", 1, advises | no_multi, {}, run_save, "1.0.0", "Always fails: use `crema backup` or `crema dump`"},
