@@ -150,7 +150,7 @@ void add_listing_commands(data_table& table) {
     {"dbsize", 1, readonly | fast, {}, dbsize, "1.0.0",
      "Count the keys of the bucket", "request_policy:all_shards response_policy:agg_sum"},
     {"flushall", -1, write | dangerous, {}, flushdb, "1.0.0",
-     "Delete all keys of the selected bucket, or of all 16 dbs of crema serve", tip::on_all_shards},
+     "Delete all keys of the selected bucket, or of all dbs of crema serve", tip::on_all_shards},
     {"flushdb", -1, write | dangerous, {}, flushdb, "1.0.0",
      "Delete all keys of the selected bucket", tip::on_all_shards},
   });

@@ -1,5 +1,6 @@
 #include "config/peer_secret.hpp"
 
+#include "base/saved_text.hpp"
 #include "base/text.hpp"
 
 #include <fmt/format.h>
@@ -15,6 +16,14 @@
 #include <stdexcept>
 
 namespace crema::config {
+
+namespace {
+
+std::string_view without_trailing_blanks(std::string_view line) {
+  return line.substr(0, line.find_last_not_of(" \t\r") + 1);
+}
+
+} // namespace
 
 peer_secret::opened peer_secret::open(const cluster_config& config) {
   if (config.peers.secret_file.empty())
@@ -36,18 +45,29 @@ peer_secret::opened peer_secret::open(const cluster_config& config) {
   return {std::make_shared<const peer_secret>(std::move(*secrets), config.peers.secret_required), {}};
 }
 
-result<std::vector<std::string>> peer_secret::parse(std::string_view text) {
-  std::vector<std::string> secrets;
-  for (auto line : crema::split(text, '\n')) {
-    line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
-    if (line.size() >= bytes_min)
-      secrets.emplace_back(line);
-    else if (!line.empty())
-      return fail(fmt::format("has a secret of fewer than {} characters", bytes_min));
+result<peer_secret::keys> peer_secret::parse(std::string_view text) {
+  keys x;
+  CREMA_TRY(auto lines, secret_lines(text));
+  for (const auto& line : lines) {
+    if (without_trailing_blanks(line.text).size() < bytes_min)
+      return fail(fmt::format("has a secret of fewer than {} characters in line {}", bytes_min, line.number));
+    x.secrets.emplace_back(without_blanks(line.text));
   }
-  if (secrets.empty())
-    return fail("holds no secret");
-  return secrets;
+  if (x.secrets.empty())
+    return fail("holds no secret: it is empty, or has only comments");
+  for (auto line : crema::split(text, '\n'))
+    if (line = without_trailing_blanks(line);
+        line.size() >= bytes_min && std::find(x.secrets.begin(), x.secrets.end(), line) == x.secrets.end())
+      x.former.emplace_back(line);
+  return x;
+}
+
+std::vector<size_t> peer_secret::offered() const {
+  auto has_first = [this](const std::string& key) { return key.find(keys_.secrets.front()) != std::string::npos; };
+  auto found = std::find_if(keys_.former.begin(), keys_.former.end(), has_first);
+  if (found == keys_.former.end())
+    return {0};
+  return {0, keys_.secrets.size() + static_cast<size_t>(found - keys_.former.begin())};
 }
 
 std::string peer_secret::generate() {
@@ -56,7 +76,7 @@ std::string peer_secret::generate() {
 }
 
 std::string peer_secret::proof(size_t which, std::string_view challenge) const {
-  const auto& key = secrets_.at(which);
+  const auto& key = which < count(false) ? keys_.secrets[which] : keys_.former.at(which - count(false));
   std::string digest(proof_bytes, '\0');
   if (HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
            reinterpret_cast<const unsigned char*>(challenge.data()), challenge.size(),

@@ -11,31 +11,44 @@
 
 namespace crema::config {
 
-/// The file has one secret per line. A node proves the first and accepts any, so that a secret can be replaced.
+/// The file has one secret per line, and may have comments. A node proves the first secret and accepts any, so that a
+/// secret can be replaced.
+///
+/// Releases up to 0.5.0 take each line as it is: a comment too, and a secret with its indentation or byte order mark.
+/// These *former keys* serve only on links with such nodes, so that an upgrade does not split the cluster.
 class peer_secret {
 public:
   static constexpr size_t bytes_min = 16;
   static constexpr size_t proof_bytes = 32;
+  /// A node with an older message version may prove a former key.
+  static constexpr uint16_t first_without_former_keys = 32;
+
+  struct keys {
+    std::vector<std::string> secrets; ///< Not empty.
+    std::vector<std::string> former;  ///< Those that are not among the secrets.
+  };
 
   struct opened {
     std::shared_ptr<const peer_secret> made; ///< Null if none is configured, or if there are problems.
     std::vector<problem> problems;
   };
   static opened open(const cluster_config& config);
-  /// The secrets in the text of a file.
-  static result<std::vector<std::string>> parse(std::string_view text);
+  static result<keys> parse(std::string_view text);
   /// A new random secret.
   static std::string generate();
 
-  peer_secret(std::vector<std::string> secrets, bool required) : secrets_(std::move(secrets)), required_(required) {}
+  peer_secret(keys of_file, bool required) : keys_(std::move(of_file)), required_(required) {}
 
   bool required() const { return required_; }
-  size_t count() const { return secrets_.size(); }
-  /// HMAC-SHA256 of the challenge, keyed with one of the secrets.
+  /// The secrets have the numbers from 0 on, and the former keys follow them.
+  size_t count(bool with_former) const { return keys_.secrets.size() + (with_former ? keys_.former.size() : 0); }
+  /// The numbers of the keys that a dialler tries: the first secret, and the former key that contains it, if any.
+  std::vector<size_t> offered() const;
+  /// HMAC-SHA256 of the challenge, keyed with one of the keys.
   std::string proof(size_t which, std::string_view challenge) const;
 
 private:
-  std::vector<std::string> secrets_;
+  keys keys_;
   bool required_;
 };
 

@@ -159,6 +159,13 @@ void caf_links::move(node_id peer, const std::string& host, uint16_t port) {
     caf::anon_send(found->second.dialer, dial_at{host, port});
 }
 
+/// An older member proves the first line of its file, which may be a comment. It has proved a real secret before,
+/// because a link begins with a call of this node.
+void caf_links::set_oldest_version(uint16_t version) const {
+  if (acceptor_)
+    acceptor_->take_former_keys(version < config::peer_secret::first_without_former_keys);
+}
+
 void caf_links::end(const link& l) {
   *l.over = true;
   caf::anon_send_exit(l.dialer, caf::exit_reason::user_shutdown);

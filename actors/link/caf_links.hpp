@@ -45,6 +45,8 @@ public:
   void nudge(node_id peer) const;
   /// Dials this peer there from now on, whatever the ring says; a link that stands stays. Thread-safe.
   void move(node_id peer, const std::string& host, uint16_t port);
+  /// The oldest message version among the linked members. Thread-safe.
+  void set_oldest_version(uint16_t version) const;
   /// The calls of nodes that do not belong to this node's cluster, since the last time. Thread-safe.
   std::set<peer_call> take_calls() { return pending_peers_->take_calls(); }
   /// Ends all connectors and dialers. Links stay until the system goes.

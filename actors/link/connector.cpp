@@ -1,5 +1,6 @@
 #include "actors/link/connector.hpp"
 
+#include "actors/errors.hpp"
 #include "actors/link/peer_socket.hpp"
 #include "actors/link/secret_exchange.hpp"
 #include "config/resolve.hpp"
@@ -83,15 +84,32 @@ private:
     return error == 0 ? std::optional{std::move(x)} : std::nullopt;
   }
 
-  std::optional<open_connection> connect_to(const addrinfo& a, proof how) {
+  std::optional<open_connection> reach(const addrinfo& a) {
     auto x = open_socket(a);
     answered_ = x.has_value();
+    return x;
+  }
+
+  std::optional<open_connection> connect_with_secret(const addrinfo& a) {
+    for (auto key : trust_.own.secret->offered()) {
+      auto x = reach(a);
+      if (!x || prove_secret(*x, key))
+        return x;
+      if (why_ != proof_refused)
+        return std::nullopt;
+    }
+    if (!trust_.own.requires_proof())
+      told_.warn_once("the link to " + trust_.peer +
+                      " goes without the secret, which peers.secret allows: " + text_of(why_));
+    return std::nullopt;
+  }
+
+  std::optional<open_connection> connect_to(const addrinfo& a, proof how) {
+    auto x = how == proof::secret ? connect_with_secret(a) : reach(a);
     if (!x)
       return std::nullopt;
     if (how == proof::tls)
       return begin_tls(*x) ? std::move(x) : std::nullopt;
-    if (how == proof::secret && !prove_secret(*x))
-      return std::nullopt;
     if (wait_for(POLLIN, x->fd, limit_, stopping_) != 0)
       why_ = caf::sec::connection_timeout;
     else if (how == proof::none && !trust_.peer.empty() && !has_unread_byte(x->fd))
@@ -118,8 +136,8 @@ private:
                            "the connection closes without an answer, as at a proxy whose node is down");
   }
 
-  bool prove_secret(const open_connection& x) {
-    secret_exchange exchange{trust_.own.secret, x.fd, secret_exchange::side::dialled};
+  bool prove_secret(const open_connection& x, size_t key) {
+    auto exchange = secret_exchange::dial(trust_.own.secret, x.fd, key);
     auto state = exchange.step();
     for (; state == secret_exchange::state::wants_read; state = exchange.step())
       if (wait_for(POLLIN, x.fd, limit_, stopping_) == ETIMEDOUT) {
@@ -130,9 +148,6 @@ private:
     if (state == secret_exchange::state::done)
       return true;
     why_ = caf::make_error(exchange.is_answered() ? proof_refused : caf::sec::runtime_error, exchange.error());
-    if (!trust_.own.requires_proof() && exchange.is_answered())
-      told_.warn_once("the link to " + trust_.peer +
-                      " goes without the secret, which peers.secret allows: " + exchange.error());
     return false;
   }
 

@@ -105,7 +105,7 @@ bool peer_acceptor::attend(guest& x, bool ready) {
       x.tls = std::make_unique<tls::socket>(own_.tls->connection(tls::credentials::role::peer), x.socket,
                                             tls::socket::side::accepted);
     } else if (got == 1 && first == secret_exchange::prefix.front() && own_.secret && !own_.requires_tls()) {
-      x.secret.emplace(own_.secret, x.socket, secret_exchange::side::accepted);
+      x.secret = secret_exchange::accept(own_.secret, x.socket, takes_former_keys_);
     } else if (got == 1 && first == tls::first_byte) { // A node that tries TLS first, and the secret next.
       pending_->note_call({"", source_of_socket(x.socket)});
       ::close(x.socket);

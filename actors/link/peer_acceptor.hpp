@@ -10,6 +10,7 @@
 #include "actors/link/secret_exchange.hpp"
 #include "config/tls/socket.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <list>
@@ -34,6 +35,8 @@ public:
   /// Takes an accepted socket, which does not block. Thread-safe.
   /// @param admit called on the acceptor's thread; else the socket is closed.
   void receive(int socket, admission admit);
+  /// Lets later connections prove the former keys of config::peer_secret, or ends that. Thread-safe.
+  void take_former_keys(bool on) { takes_former_keys_ = on; }
   /// Closes those that have not been admitted, and all that come later.
   void stop();
 
@@ -60,6 +63,7 @@ private:
   const peer_credentials own_;
   const std::shared_ptr<pending_peers> pending_;
   const std::chrono::milliseconds limit_;
+  std::atomic<bool> takes_former_keys_{false};
   int wake_[2]{-1, -1}; ///< A pipe.
   std::mutex mutex_;
   std::list<guest> arrived_;

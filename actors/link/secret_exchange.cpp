@@ -46,7 +46,7 @@ secret_exchange::state secret_exchange::receive(bool is_proof) {
     return CRYPTO_memcmp(expected.data(), partial_.data() + prefix.size(), expected.size()) == 0;
   };
   while (is_proof && !is_right())
-    if (by_ == side::dialled || ++which_ == secret_->count()) {
+    if (++which_ == end_) {
       // Random bytes in place of the proof let the dialler tell a refusal from a timeout, and reveal nothing.
       if (by_ == side::accepted)
         send(false);

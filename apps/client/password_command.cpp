@@ -1,9 +1,12 @@
 // crema ctl password
 #include "apps/client/any_node.hpp"
+#include "apps/client/user_names.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "base/result.hpp"
+#include "base/saved_text.hpp"
+#include "config/json_reader.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -35,37 +38,55 @@ private:
 
 std::string read_line(const char* question) {
   std::string line;
-  if (question != nullptr)
-    std::cerr << question << std::flush;
+  std::cerr << question << std::flush;
   std::getline(std::cin, line);
-  if (question != nullptr)
-    std::cerr << "\n";
+  std::cerr << "\n";
   return line;
 }
 
 result<std::string> ask_for_password() {
-  std::string password;
-  if (::isatty(STDIN_FILENO) == 0) {
-    password = read_line(nullptr);
-  } else {
+  if (::isatty(STDIN_FILENO) != 0) {
     hidden_input hidden;
-    password = read_line("New password: ");
+    auto password = read_line("New password: ");
     if (read_line("Repeat the password: ") != password)
-      return fail("the passwords do not match; nothing was changed");
+      return fail("the passwords do not match");
+    if (password.empty())
+      return fail("the password is empty");
+    return password;
   }
-  if (password.empty())
-    return fail("the password is empty; nothing was changed");
-  return password;
+  constexpr size_t input_bytes_max = size_t{64} << 10;
+  std::string input(input_bytes_max + 1, '\0');
+  input.resize(static_cast<size_t>(std::cin.read(input.data(), static_cast<std::streamsize>(input.size())).gcount()));
+  auto password = input.size() > input_bytes_max ? fail("is larger than 64 KiB") : read_password(input);
+  if (!password)
+    return fail("the input " + password.error().text);
+  if (!password->doubt.empty())
+    std::cerr << "warning: the input " << password->doubt << "\n";
+  return std::move(password->text);
+}
+
+/// ACL SETUSER would create a user who does not exist, and leave the old password to the one who was meant.
+result<void> check_user(resp_client& client, const std::string& user) {
+  auto names = user != "default" ? user_names(client) : name_set{user};
+  if (!names)
+    std::cerr << "warning: cannot check that the user exists: " << names.error().text << "\n";
+  if (!names || names->count(user) > 0)
+    return {};
+  auto meant = std::find_if(names->begin(), names->end(), [&user](const auto& x) { return are_nearly_equal(x, user); });
+  return fail("there is no user " + config::quoted(user) + ", so nothing was changed" +
+              (meant != names->end() ? ": did you mean " + config::quoted(*meant) + "?" : ". ACL SETUSER creates one"));
 }
 
 int set_password(const ctl_options& options) {
   auto password = ask_for_password();
   if (!password)
-    return failed(password.error().text);
+    return failed(password.error().text + "; nothing was changed");
   node_search search{options.where, call_timeout * 2};
   auto client = search.next({"KV.READY"});
   if (!client)
     return failed(search.why());
+  if (auto known = check_user(*client, options.user); !known)
+    return failed(known.error().text);
   std::vector<std::string> words{"ACL", "SETUSER", options.user, "resetpass", ">" + *password};
   auto reply =
       options.user == "default" ? client->call({"CONFIG", "SET", "requirepass", *password}) : client->call(words);

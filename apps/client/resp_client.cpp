@@ -3,7 +3,9 @@
 #include "apps/client/client_tls.hpp"
 #include "apps/client/redis_url.hpp"
 #include "apps/client/socket_address.hpp"
+#include "base/saved_text.hpp"
 #include "base/whole_number.hpp"
+#include "config/listen.hpp"
 #include "config/resolve.hpp"
 
 #include "base/types.hpp"
@@ -32,6 +34,28 @@ constexpr size_t queued_bytes_max = size_t{256} * 1024;
 constexpr size_t line_bytes_max = size_t{64} * 1024;
 // All siblings of a key, and a context.
 constexpr size_t reply_bytes_max = (siblings_max + 2) * value_bytes_max;
+
+/// True if the socket is connected to an address of this machine other than the loopback.
+bool leads_to_own_address(int fd) {
+  auto host_by = [fd](auto get_address) {
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    auto* plain = reinterpret_cast<sockaddr*>(&address);
+    char host[NI_MAXHOST];
+    auto is_known = get_address(fd, plain, &size) == 0 &&
+                    ::getnameinfo(plain, size, host, sizeof host, nullptr, 0, NI_NUMERICHOST) == 0;
+    return std::string{is_known ? host : ""};
+  };
+  auto own = host_by(::getsockname);
+  return !own.empty() && own == host_by(::getpeername) && !config::is_local_only(own);
+}
+
+bool bind_to_loopback(int fd, int family) {
+  const sockaddr_in v4{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+  const sockaddr_in6 v6{AF_INET6, 0, 0, in6addr_loopback, 0};
+  return family == AF_INET ? ::bind(fd, reinterpret_cast<const sockaddr*>(&v4), sizeof v4) == 0
+                           : ::bind(fd, reinterpret_cast<const sockaddr*>(&v6), sizeof v6) == 0;
+}
 
 } // namespace
 
@@ -81,7 +105,7 @@ bool resp_client::connect(const address& where) {
   auto route = route_to(where);
   where_ = where;
   if (!is_socket(route))
-    return dial(where) && (!uses_tls() || begin_tls()) && log_in();
+    return open(where) && log_in();
   sockaddr_un path{AF_UNIX, {}};
   route.host.copy(path.sun_path, sizeof path.sun_path - 1);
   socket_ = storage::descriptor{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
@@ -90,11 +114,29 @@ bool resp_client::connect(const address& where) {
   return log_in();
 }
 
+/// A node in protected mode that listens on all addresses trusts only the loopback. So a tool on its machine, which
+/// often knows only the advertised address, calls that address again from the loopback.
+bool resp_client::open(const address& where) {
+  if (!dial(where))
+    return false;
+  auto is_local = leads_to_own_address(socket_.get());
+  if (!uses_tls() || begin_tls()) {
+    auto reply = is_local ? call({"PING"}) : resp_reply{};
+    if (reply && reply->text.rfind("DENIED", 0) != 0)
+      return true;
+    if (reply)
+      fail(reply->text);
+  }
+  auto why = error_;
+  tls_.reset();
+  return (is_local && dial(where, true) && (!uses_tls() || begin_tls())) || fail(std::move(why));
+}
+
 bool resp_client::connect_to_other(const address& where, SSL_CTX* context) {
   return dial(where) && (context == nullptr || begin_tls(context));
 }
 
-bool resp_client::dial(const address& where) {
+bool resp_client::dial(const address& where, bool from_loopback) {
   deadline_ = clock::now() + timeout_;
   where_ = where;
   auto found = config::resolve(where.host, std::to_string(where.port), AI_NUMERICSERV, timeout_);
@@ -105,7 +147,10 @@ bool resp_client::dial(const address& where) {
   for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
     storage::descriptor attempt{::socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
     int fd = attempt.get();
-    int result = attempt.valid() && ::connect(fd, a->ai_addr, a->ai_addrlen) == 0 ? 0 : errno;
+    int result = attempt.valid() && (!from_loopback || bind_to_loopback(fd, a->ai_family)) &&
+                         ::connect(fd, a->ai_addr, a->ai_addrlen) == 0
+                     ? 0
+                     : errno;
     if (result == EINPROGRESS) {
       socklen_t size = sizeof result;
       if (!wait_for(fd, POLLOUT) || ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &result, &size) != 0)
@@ -133,11 +178,21 @@ bool resp_client::log_in() {
   if (password.empty() && url.user.empty())
     return true;
   auto user = or_variable(url.user, "CREMA_USER");
-  auto reply = call({"AUTH", user.empty() ? "default" : user, password});
+  auto reply = authenticate(user.empty() ? "default" : std::string{without_blanks(user)}, password);
   if (reply && reply->is_error())
     return fail(to_string(where_) + " does not take the password in " +
                 (url.password == password ? "the URL: " : "CREMA_PASSWORD: ") + without_code(reply->text));
   return reply.has_value();
+}
+
+std::optional<resp_reply> resp_client::authenticate(const std::string& user, const std::string& password) {
+  std::optional<resp_reply> reply;
+  for (const auto& form : passwords_to_try(password)) {
+    reply = user.empty() ? call({"AUTH", form}) : call({"AUTH", user, form});
+    if (!reply || reply->text.rfind("WRONGPASS", 0) != 0)
+      break;
+  }
+  return reply;
 }
 
 bool resp_client::wait_for(tls::socket::state state) {

@@ -47,6 +47,8 @@ public:
   bool connect_to_other(const address& where, SSL_CTX* context);
   /// Sends one command and waits for its reply; nothing if the connection failed: then it is of no more use.
   std::optional<resp_reply> call(const std::vector<std::string>& words);
+  /// Sends AUTH with each of passwords_to_try(), until one is right. @param user empty: the form without a user.
+  std::optional<resp_reply> authenticate(const std::string& user, const std::string& password);
   /// A command of a pipeline: it is sent when a reply is waited for, or when much has gathered. The caller bounds what
   /// is not answered yet: the node stops reading at 32 MiB, and then both would wait.
   /// @returns false if the connection failed.
@@ -66,7 +68,8 @@ private:
   using clock = std::chrono::steady_clock;
 
   bool fail(std::string why);
-  bool dial(const address& where);
+  bool open(const address& where);
+  bool dial(const address& where, bool from_loopback = false);
   bool log_in();
   bool not_a_node(const char* why);
   bool wait_for(int fd, short events);

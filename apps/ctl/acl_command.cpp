@@ -1,5 +1,6 @@
 // crema ctl acl
 #include "apps/client/any_node.hpp"
+#include "apps/client/user_names.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "storage/files.hpp"
@@ -28,9 +29,13 @@ int load_acl_file(const ctl_options& options) {
   std::vector<std::string> words{"KV.ACL", std::move(*file.bytes)};
   if (options.drop)
     words.emplace_back("DROP");
+  auto before = user_names(*client);
   auto reply = client->call(words);
   if (!reply || reply->is_error())
     return failed(options.file + ": " + (reply ? without_code(reply->text) : client->error()));
+  if (auto after = user_names(*client); before && after) // Otherwise only the logs of the nodes have the warnings.
+    for (const auto& warning : similar_name_warnings("user", *before, *after))
+      std::cerr << "warning: " << warning << "\n";
   std::cout << (options.json ? dump({{"loaded", true}}) : "All nodes have the users of " + options.file + ".\n");
   return exit_ok;
 }

@@ -91,8 +91,7 @@ result<std::unique_ptr<resp_client>> source_server::connect(const address& where
     return fail("the source: " + client->error());
   if (!url_.password)
     return client;
-  auto reply =
-      url_.user.empty() ? client->call({"AUTH", *url_.password}) : client->call({"AUTH", url_.user, *url_.password});
+  auto reply = client->authenticate(url_.user, *url_.password);
   if (!reply)
     return fail("the source: " + client->error());
   if (reply->is_error()) // A server without AUTH would repeat the password in its error.

@@ -6,6 +6,7 @@
 #include "config/first_ring.hpp"
 #include "config/peer_secret.hpp"
 #include "config/tls/credentials.hpp"
+#include "protocol/ring/ring_names.hpp"
 #include "protocol/topology/zone_risks.hpp"
 #include "storage/files.hpp"
 
@@ -37,10 +38,11 @@ std::vector<config::problem> check_certificate(const config::cluster_config& con
   return found.problems;
 }
 
-void warn_of_zone_losses(const config::cluster_config& config) {
-  if (std::any_of(config.nodes.begin(), config.nodes.end(), [](const auto& node) { return !node.zone.empty(); }))
-    for (const auto& risk : protocol::zone_risks(config::claim_ring(config)))
-      std::cout << fmt::format("{}: warning: {}\n", config.file, risk);
+void show_warnings(const config::cluster_config& config) {
+  auto ring = config::claim_ring(config);
+  for (const auto& warnings : {protocol::name_warnings({}, ring), protocol::zone_risks(ring)})
+    for (const auto& warning : warnings)
+      std::cout << fmt::format("{}: warning: {}\n", config.file, warning);
 }
 
 int check_cluster_file(const config_options& options) {
@@ -66,7 +68,7 @@ int check_cluster_file(const config_options& options) {
   }
   std::cout << fmt::format("{}: ok: cluster \"{}\", {} nodes, {} buckets, {} partitions\n", config->file,
                            config->cluster, config->nodes.size(), config->buckets.size(), config->partitions);
-  warn_of_zone_losses(*config);
+  show_warnings(*config);
   return exit_ok;
 }
 

@@ -4,22 +4,30 @@
 #include "apps/commands.hpp"
 #include "apps/node/run_node.hpp"
 #include "apps/serve/serve_config.hpp"
+#include "base/saved_text.hpp"
 #include "base/text.hpp"
 #include "config/address.hpp"
+#include "storage/files.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include <fstream>
 #include <iostream>
 #include <memory>
 
 crema::result<std::string> crema::read_recovery_password(const std::string& file) {
-  std::string password;
-  if (std::ifstream in{file}; !file.empty() && (!std::getline(in, password) || password.empty()))
-    return fail("--recovery-password-file: the first line of " + file +
-                " is empty or unreadable: put the password there");
-  return password;
+  if (file.empty())
+    return "";
+  const std::string option = "--recovery-password-file: ";
+  auto content = storage::read_file(file);
+  if (!content.bytes)
+    return fail(option + (content.what.ok() ? file + " does not exist" : content.what.error));
+  auto password = read_password(*content.bytes);
+  if (!password)
+    return fail(option + file + " " + password.error().text);
+  if (!password->doubt.empty())
+    std::cerr << "warning: " << option << file << " " << password->doubt << "\n";
+  return std::move(password->text);
 }
 
 namespace crema::cli {

@@ -51,6 +51,8 @@ public:
   virtual result<addresses> on_start(const protocol::ring& ring) = 0;
   /// Adds the options that the configuration has no fields for.
   virtual void adjust(gateway::options& clients) = 0;
+  /// Called again and again before load_data() and prepare(), until it returns true.
+  virtual bool create_buckets(const protocol::ring& ring, client_backend& node) = 0;
   /// True if load_data() has to run before prepare(). Known after on_start().
   virtual bool loads_data() const = 0;
   /// Writes the cluster's first data through this private port of the node. Ends early after cli::interrupt().

@@ -6,6 +6,7 @@
 #include "apps/transfer/interrupt.hpp"
 #include "config/share_of_cores.hpp"
 #include "protocol/health/node_condition.hpp"
+#include "protocol/ring/ring_names.hpp"
 #include "storage/damage.hpp"
 #include "storage/damaged_files.hpp"
 
@@ -60,7 +61,10 @@ node_options running_node::options_of_actors(vnode_clocks clocks) {
   options.ring_changed = [this](const protocol::ring_ptr& newest) { on_ring(newest); };
   options.condition = [this](const protocol::node_condition& x) { on_condition(x); };
   options.up = [this](std::set<std::string> names) { facts_->set_members_up(std::move(names)); };
-  options.oldest_version = [this](uint16_t version) { facts_->set_oldest_version(version); };
+  options.oldest_version = [this](uint16_t version) {
+    facts_->set_oldest_version(version);
+    links_.set_oldest_version(version);
+  };
   options.probe_disk = [this](std::function<void(std::string)> done) { probe_.start(std::move(done)); };
   options.sample_sizes = [this](auto buckets, auto done) {
     facts_->keys().sample(std::move(buckets), std::move(done));
@@ -200,6 +204,14 @@ void running_node::watch_losses() {
     self_.log->error("{}", noted.error().text);
 }
 
+/// Every way to add a name ends in a ring. All names are new to a node that has just got its data directory.
+void running_node::watch_names() {
+  auto ring = ring_.get();
+  if (auto before = std::exchange(named_ring_, ring); before != ring)
+    for (const auto& warning : protocol::name_warnings(*before, *ring))
+      self_.log->warn("{}", warning);
+}
+
 /// A compaction can find damage while no actor uses the store.
 void running_node::watch_data() {
   if (auto health = store_->health(); storage::is_damage(health.error)) {
@@ -209,6 +221,7 @@ void running_node::watch_data() {
   if (losses_ != "")
     watch_losses();
   publish_incidents();
+  watch_names();
   if (auto noted = history_.note_ring(*ring_.get(), env_->origin, env_->self); !noted)
     self_.log->error("{}", noted.error().text);
 }
@@ -287,7 +300,8 @@ result<int> running_node::prepare_and_listen() {
   auto prepare = [&] {
     auto view = view_for_hooks({});
     dial_moved(view);
-    is_prepared = hooks.prepare(view, backend_, [this](protocol::event x) { env_->record(std::move(x)); });
+    is_prepared = hooks.create_buckets(*view.ring, backend_) &&
+                  hooks.prepare(view, backend_, [this](protocol::event x) { env_->record(std::move(x)); });
     apply_user_edits(hooks.waiting_edits().value_or(node_hooks::user_edits{}));
     publish_incidents();
     return is_prepared;
@@ -322,7 +336,8 @@ result<int> running_node::load_data() {
   gateway::http::waiting_server probes{why, self_.tls_for_clients(), self_.log};
   if (auto failure = probes.start(me_.http_host, me_.http_port))
     return fail("HTTP: " + *failure);
-  if (auto signal = self_.poll_until(poll_interval, [this] { return ready_.load(); }))
+  if (auto signal = self_.poll_until(poll_interval,
+                                     [this] { return ready_ && self_.hooks->create_buckets(*ring_.get(), backend_); }))
     return signal;
   private_port port{options_of_gateway(), backend_};
   port.follow(*ring_.get());

@@ -69,6 +69,7 @@ private:
   void publish_incidents() const;
   void watch_data();
   void watch_losses();
+  void watch_names();
   node_hooks::node_view view_for_hooks(std::set<peer_call> calls) const;
   void dial_moved(const node_hooks::node_view& view);
   void redirect_last_clients();
@@ -87,6 +88,7 @@ private:
   const env_ptr env_;
   const protocol::ring_ptr first_ring_; // With the addresses that were known at the start.
   shared_value<protocol::ring_ptr> ring_{first_ring_};
+  protocol::ring_ptr named_ring_ = directory_.created() ? std::make_shared<protocol::ring>() : first_ring_;
   std::mutex view_mutex_; // Guards user_edits_, and keeps the views of the gateway in the order of ring_.
   node_hooks::user_edits user_edits_;
   const bool loads_data_ = self_.hooks != nullptr && self_.hooks->loads_data();

@@ -214,7 +214,7 @@ int check_children(std::vector<child_node>& nodes, const serve_directory& direct
 result<void> export_secrets(const serve_options& options, const serve_directory& directory) {
   CREMA_TRY(auto secret, directory.keep_secret(options.secret));
   if (::setenv("CREMA_SECRET", secret.c_str(), 1) != 0 || ::unsetenv("CREMA_SECRET_FILE") != 0 ||
-      ::setenv("CREMA_REQUIREPASS", options.password.c_str(), 1) != 0)
+      (!options.password_is_literal && ::setenv("CREMA_REQUIREPASS", options.password.c_str(), 1) != 0))
     return fail(std::string{"cannot set the environment: "} + std::strerror(errno));
   return {};
 }

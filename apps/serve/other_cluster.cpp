@@ -24,7 +24,7 @@ bool has_definitions(const protocol::ring& ring, const serve_options& options) {
   };
   auto is_library = [](const auto& x) { return x.first.rfind(protocol::setting::library_prefix, 0) == 0; };
   return std::any_of(ring.users.begin(), ring.users.end(), is_of_client) ||
-         ring.buckets.size() > protocol::served_dbs ||
+         ring.buckets.size() > protocol::count_of_dbs(ring.settings) ||
          std::any_of(ring.settings.begin(), ring.settings.end(), is_library);
 }
 

@@ -1,5 +1,6 @@
 // crema serve: its options, from the command line, the environment and a redis.conf, in this order of precedence.
 #include "apps/commands.hpp"
+#include "apps/node/stop_signals.hpp"
 #include "apps/serve/redis/arguments.hpp"
 #include "apps/serve/redis/directive_values.hpp"
 #include "apps/serve/serve_network.hpp"
@@ -20,6 +21,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 
 namespace crema::cli::serving {
 
@@ -80,6 +82,7 @@ public:
         continue;
       texts_[x->name] = std::move(value);
       variables_[x->name] = x->origin;
+      directives_.insert(x->name);
     }
     all.erase(first, all.end());
     return {};
@@ -95,6 +98,8 @@ public:
 
   void replace(const std::string& name, std::string text) { texts_.at(name) = std::move(text); }
   bool has(const std::string& name) const { return !text(name).empty(); }
+  /// True if the text has come from a line of the redis.conf.
+  bool is_directive(const std::string& name) const { return directives_.count(name) > 0; }
   const std::string& text(const std::string& name) const { return texts_.at(name); }
 
   unexpected wrong(const std::string& name, const std::string& why) const {
@@ -154,6 +159,7 @@ private:
   std::map<std::string, std::string> texts_;
   std::map<std::string, CLI::Option*> options_;
   std::map<std::string, std::string> variables_; // The environment variable or the line that an option has come from.
+  std::set<std::string> directives_;
 };
 
 result<redis_settings> read_redis_settings(given_options& given) {
@@ -210,7 +216,7 @@ result<std::string> read_secret(const given_options& given) {
   auto secrets = config::peer_secret::parse(text);
   if (!secrets)
     return given.wrong(name, secrets.error().text + "; `crema config secret FILE` writes a good one");
-  return joined(*secrets, "\n");
+  return text;
 }
 
 result<void> read_network(const given_options& given, serve_options& x) {
@@ -270,6 +276,7 @@ result<serve_options> read_options(given_options given) {
     x.overruled_dirs.emplace_back(dir);
   x.dir = given.has("dir") ? given.text("dir") : "crema-serve";
   x.password = given.text("requirepass");
+  x.password_is_literal = given.is_directive("requirepass");
   x.config_file = given.text("config");
   x.recovery_file = given.text("recovery-password-file");
   x.check_only = given.check_only;
@@ -295,6 +302,7 @@ result<serve_options> read_options(given_options given) {
 }
 
 int run_serve(const given_options& given) {
+  ignore_hangups();
   auto options = read_options(given);
   if (!options)
     return misused(options.error().text);
@@ -309,7 +317,7 @@ namespace crema::cli {
 
 void add_serve_command(CLI::App& app, action& chosen) {
   auto given = std::make_shared<serving::given_options>();
-  auto* command = app.add_subcommand("serve", "Run a node with the dbs 0 to 15 like Redis, alone or in a cluster");
+  auto* command = app.add_subcommand("serve", "Run a node with numbered dbs like Redis, alone or in a cluster");
   auto add = [&](const char* name, const char* type, const char* description) {
     return given->add(*command, name, description)->type_name(type);
   };

@@ -81,11 +81,7 @@ result<uint16_t> choose_http_port(const serve_options& options) {
 nlohmann::json dbs_of_redis(bool sharded) {
   auto buckets = nlohmann::json::array();
   for (uint16_t db = 0; db < protocol::served_dbs; ++db)
-    buckets.push_back(
-        {{"name", db == 0 ? "default" : fmt::format("db{}", db)}, {"mode", "strong"}, {"transactions", "bucket"}});
-  if (sharded)
-    for (auto& x : buckets)
-      x.update({{"transactions", "slot"}, {"ordered_pipelines", true}});
+    buckets.push_back(db_of_redis(db, sharded));
   return buckets;
 }
 
@@ -97,6 +93,13 @@ void share_machine(config::cluster_config& x, uint32_t nodes) {
 }
 
 } // namespace
+
+nlohmann::json db_of_redis(uint16_t db, bool sharded) {
+  nlohmann::json x{{"name", protocol::name_of_db(db)}, {"db", db}, {"mode", "strong"}, {"transactions", "bucket"}};
+  if (sharded)
+    x.update({{"transactions", "slot"}, {"ordered_pipelines", true}});
+  return x;
+}
 
 result<config::cluster_config> serve_config(const serve_options& options, const serve_directory& directory,
                                             const config::address& advertised) {

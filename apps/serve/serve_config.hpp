@@ -7,6 +7,9 @@
 
 namespace crema::cli::serving {
 
+/// The fields of the bucket that serves as this db.
+nlohmann::json db_of_redis(uint16_t db, bool sharded);
+
 /// One node with the dbs 0 to 15, and the settings of --config. @param advertised its host and client port.
 result<config::cluster_config> serve_config(const serve_options& options, const serve_directory& directory,
                                             const config::address& advertised);

@@ -170,14 +170,16 @@ result<std::string> serve_directory::kept_secret() const {
   auto secrets = config::peer_secret::parse(*file.bytes);
   if (!secrets)
     return fail(secret_file() + " " + secrets.error().text + ". Correct the file, or delete it and pass --secret");
-  return joined(*secrets, "\n");
+  return std::move(*file.bytes);
 }
 
 result<std::string> serve_directory::keep_secret(const std::string& given) const {
   CREMA_TRY(auto kept, kept_secret());
   auto secret = !given.empty() ? given : !kept.empty() ? kept : config::peer_secret::generate();
+  if (secret.back() != '\n')
+    secret += '\n';
   if (secret != kept && !is_read_only_)
-    CREMA_CHECK(write_private_file(secret_file(), secret + "\n"));
+    CREMA_CHECK(write_private_file(secret_file(), secret));
   return secret;
 }
 

@@ -68,7 +68,7 @@ public:
 
   const std::string& path() const { return path_; }
   std::string secret_file() const { return path_ + "/cluster-secret"; }
-  /// Empty if there is none yet.
+  /// The text of that file, including its comments. Empty if there is none yet.
   result<std::string> kept_secret() const;
   /// Stores `given`. If that is empty, the stored secret stays, or a new one is made. @returns the secret in use.
   result<std::string> keep_secret(const std::string& given) const;

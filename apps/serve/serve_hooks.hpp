@@ -4,6 +4,7 @@
 
 #include "apps/node/node_hooks.hpp"
 #include "apps/serve/cluster_search.hpp"
+#include "apps/serve/db_growth.hpp"
 #include "apps/serve/join_check.hpp"
 #include "apps/serve/member_search.hpp"
 #include "apps/serve/other_cluster.hpp"
@@ -30,6 +31,9 @@ public:
   void on_answer(const std::string& member) override;
   result<addresses> on_start(const protocol::ring& ring) override;
   void adjust(gateway::options& clients) override;
+  bool create_buckets(const protocol::ring& ring, client_backend& node) override {
+    return dbs_.advance(ring, node, *log_);
+  }
   bool loads_data() const override { return loads_data_; }
   result<void> load_data(const cli::redis_url& node) override;
   bool prepare(const node_view& view, client_backend& node, const record_fn& record) override;
@@ -67,6 +71,7 @@ private:
   texts_by_setting differences_; // The warnings for the ring of compared_epoch_.
   uint64_t compared_epoch_ = 0;
   std::vector<protocol::user_change> asked_changes_; // The edits that prepare() wants the cluster to store.
+  db_growth dbs_{options_.redis.databases, directory_.record.sharded};
   first_load load_{options_, directory_};
   bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;

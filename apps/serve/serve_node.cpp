@@ -9,8 +9,10 @@
 #include "apps/serve/serve_config.hpp"
 #include "apps/serve/serve_hooks.hpp"
 #include "apps/serve/serve_network.hpp"
+#include "base/saved_text.hpp"
 #include "base/text.hpp"
 #include "gateway/acl/acl_file.hpp"
+#include "gateway/acl/passwords.hpp"
 #include "storage/identity_file.hpp"
 
 #include <fmt/format.h>
@@ -74,6 +76,36 @@ void note_join(const config::address& join, serve_record& record) {
   record.join = join;
 }
 
+/// True if nodes with the file `kept` would refuse a node with the file `given`.
+bool is_new_secret(const std::string& given, const std::string& kept) {
+  auto now = config::peer_secret::parse(given), before = config::peer_secret::parse(kept);
+  return now && before && std::count(before->secrets.begin(), before->secrets.end(), now->secrets.front()) == 0;
+}
+
+/// A password in the environment or in a flag often comes from a file. If an older release has stored it with that
+/// file's line end, it stays so, because clients use it.
+result<std::string> password_of(const serve_options& options, const serve_record& record,
+                                std::vector<std::string>& warnings) {
+  const auto& given = options.password;
+  if (given.empty() || options.password_is_literal)
+    return given;
+  auto read = read_password(given);
+  auto is_changed = !read || read->text != given;
+  if (auto last = record.password.value_or("");
+      is_changed && !last.empty() && gateway::acl::fits(last, gateway::acl::digest_of(given))) {
+    warnings.emplace_back("requirepass has a line end, a comment or a byte order mark, which an older release has "
+                          "stored as a part of the password. Remove it here and at the clients");
+    return given;
+  }
+  if (!read)
+    return fail("requirepass " + read.error().text);
+  if (!read->doubt.empty())
+    warnings.push_back("requirepass " + read->doubt);
+  else if (is_changed)
+    warnings.emplace_back("requirepass has a line end, a comment or a byte order mark. Clients must leave that out");
+  return read->text;
+}
+
 /// Invariant: a node founds a cluster alone only if nothing says that it has belonged to one or has tried to join one.
 /// @param warnings gets what the user should know about the decision.
 result<void> settle_role(const serve_options& options, const config::cluster_config& config, bool is_new,
@@ -103,8 +135,7 @@ result<void> settle_role(const serve_options& options, const config::cluster_con
                                    "instead, stop the old one and start with an empty --dir in place of {}",
                                    options.dir));
   CREMA_TRY(auto secret, directory.keep_secret(options.secret));
-  auto before = split(kept, '\n');
-  if (!kept.empty() && !record.members.empty() && std::count(before.begin(), before.end(), split(secret, '\n')[0]) == 0)
+  if (!record.members.empty() && is_new_secret(secret, kept))
     warnings.emplace_back("the cluster secret has changed since the last start, so the other nodes must accept it too. "
                           "To rotate it, first give all nodes the old one and the new one, on two lines");
   return directory.save();
@@ -147,12 +178,13 @@ result<int> check_node(const serve_options& options, config::cluster_config conf
   return int{exit_ok};
 }
 
-result<int> start_and_run(const serve_options& options) {
+result<int> start_and_run(serve_options options) {
   start_options start;
   CREMA_TRY(start.recovery_password, read_recovery_password(options.recovery_file));
   CREMA_CHECK(check_own_ports(options));
   CREMA_TRY(auto warnings, check_other_directories(options));
   CREMA_TRY(auto directory, serve_directory::open(options.dir, options.check_only));
+  CREMA_TRY(options.password, password_of(options, directory.record, warnings));
   auto identity = storage::read_identity(data_dir_in(directory.path()));
   if (!identity.what.ok())
     return fail(identity.what.error);

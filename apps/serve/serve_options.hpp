@@ -39,17 +39,18 @@ struct serve_options {
   std::vector<std::string> overruled_dirs; ///< The directories in redis.conf and CREMA_DIR. `dir` may be another.
   std::string dir;
   std::string password; ///< Empty: not given. The same holds for the next four.
-  std::string secret;   ///< As in a secret file: one per line.
+  std::string secret;   ///< The text of a secret file.
   std::string name;
   std::string zone;
   std::string config_file;
   std::optional<bool> protected_mode, cluster_enabled, slots_by_owner;
   std::optional<std::chrono::seconds> vacate_after;
   std::string recovery_file;
-  bool sharded = false;     ///< A new cluster spreads each db over all nodes.
-  bool check_only = false;  ///< Run the checks of a start, and write nothing.
-  uint16_t nodes = 0;       ///< Not 0: run a cluster of so many processes.
-  uint16_t local_nodes = 0; ///< Not 0: this node is one of such a cluster.
+  bool password_is_literal = false; ///< It is that of a redis.conf, whose quotes say what belongs to it.
+  bool sharded = false;             ///< A new cluster spreads each db over all nodes.
+  bool check_only = false;          ///< Run the checks of a start, and write nothing.
+  uint16_t nodes = 0;               ///< Not 0: run a cluster of so many processes.
+  uint16_t local_nodes = 0;         ///< Not 0: this node is one of such a cluster.
   redis_settings redis;
   bool skip_unsupported = false; ///< The first load leaves out what crema cannot represent.
 

@@ -1,5 +1,6 @@
 #include "gateway/acl/acl_file.hpp"
 
+#include "base/saved_text.hpp"
 #include "base/text.hpp"
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
@@ -59,15 +60,12 @@ result<defined_users> read_user_lines(std::string_view text, const stored_users&
   if (text.size() > file_bytes_max)
     return fail("the ACL file is larger than 1 MiB");
   defined_users users;
-  size_t number = 0;
-  for (auto line : split_lines(text)) {
-    ++number;
-    auto words = words_of_line(line);
-    if (words.empty() || words.front().front() == '#')
-      continue;
-    if (auto read = read_user_line(words, now, all_channels, users); !read)
+  auto lines = content_lines(text);
+  if (!lines)
+    return fail("the ACL file " + lines.error().text);
+  for (auto [number, line] : *lines)
+    if (auto read = read_user_line(words_of_line(line), now, all_channels, users); !read)
       return fail(fmt::format("line {}: {}. Nothing was changed", number, read.error().text));
-  }
   return users;
 }
 

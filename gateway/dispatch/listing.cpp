@@ -137,8 +137,9 @@ result<void> apply_scan_options(const call& c, const commands::listing_options& 
 
 result<void> add_other_dbs(call& c, key_scan& flush) {
   const argument_views flushall{"flushall"};
+  auto settings = c.env.settings();
   for (const auto& b : c.client.view().buckets) {
-    if (!is_db_of_redis(b) || b.id == c.client.bucket().id)
+    if (!is_db_of_redis(b, *settings) || b.id == c.client.bucket().id)
       continue;
     if (auto verdict = acl::judge(*c.client.user(), *find_command(flushall), flushall, b);
         verdict.why != acl::denial::none) {
@@ -185,7 +186,7 @@ struct flush_after_exec {
 } // namespace
 
 bool is_in_served_db(const call& c) {
-  return is_db_of_redis(c.client.bucket()) && !c.env.setting(protocol::setting::served).empty();
+  return is_db_of_redis(c.client.bucket(), *c.env.settings()) && !c.env.setting(protocol::setting::served).empty();
 }
 
 result<completion_fn> with_flushall(call& c, const protocol::strong::queued_commands& queued, completion_fn complete) {

@@ -14,7 +14,7 @@ void run_scan(call& c, key_scan scan);
 /// The cursor with which the scan goes on at any node. 0: it is at the end, or at the very beginning.
 uint64_t issue_cursor(environment& env, const key_scan& scan);
 
-/// True if one of the 16 dbs of `crema serve` is selected. FLUSHALL then empties all of them, and otherwise one bucket.
+/// True if one of the dbs of `crema serve` is selected. FLUSHALL then empties all of them, and otherwise one bucket.
 bool is_in_served_db(const call& c);
 /// The completion of EXEC for a transaction with these commands. After a committed FLUSHALL it empties the other dbs,
 /// and only then calls `complete`. Fails if the user may not empty them.

@@ -12,7 +12,7 @@ constexpr std::string_view bucket_setting_prefix = "bucket/";
 } // namespace
 
 bucket_budget budget_of(const bucket& b, const ring_settings& settings) {
-  if (b.has_eviction_settings() || !is_db_of_redis(b) || settings.count(setting::served) == 0)
+  if (b.has_eviction_settings() || !is_db_of_redis(b, settings) || settings.count(setting::served) == 0)
     return {b.maxmemory, b.maxmemory_policy, false};
   bucket_budget shared;
   shared.is_shared = true;

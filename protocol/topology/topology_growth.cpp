@@ -2,6 +2,7 @@
 
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -56,6 +57,16 @@ std::string safety_of_three_or_more(const ring& now, const std::function<bool(no
 }
 
 } // namespace
+
+uint16_t count_of_dbs(const ring_settings& settings) {
+  return parse_whole<uint16_t>(settings.text_of(setting::databases)).value_or(served_dbs);
+}
+
+std::string name_of_db(uint16_t db) { return db == 0 ? "default" : "db" + std::to_string(db); }
+
+bool is_db_of_redis(const bucket& b, const ring_settings& settings) {
+  return b.has_primaries() && (b.db < served_dbs || (b.db < count_of_dbs(settings) && b.name == name_of_db(b.db)));
+}
 
 or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, const planning& given) {
   auto staying = static_cast<uint32_t>(

@@ -9,7 +9,8 @@
 namespace crema::protocol {
 
 namespace setting {
-constexpr const char* served = "serve"; ///< Set by the founder before it serves clients, and never removed.
+constexpr const char* served = "serve";        ///< Set by the founder before it serves clients, and never removed.
+constexpr const char* databases = "databases"; ///< The number of dbs, if it is above served_dbs. It only rises.
 } // namespace setting
 
 /// The dbs 0 to 15, which such a cluster begins with.
@@ -17,7 +18,11 @@ constexpr uint16_t served_dbs = 16;
 /// Copies rise with the members until there are so many.
 constexpr uint32_t served_copies = 3;
 
-inline bool is_db_of_redis(const bucket& b) { return b.db < served_dbs && b.has_primaries(); }
+uint16_t count_of_dbs(const ring_settings& settings);
+/// "default", "db1", "db2" and so on.
+std::string name_of_db(uint16_t db);
+/// True if FLUSHALL and the shared budget include the bucket. Above db 15, operators may have buckets of their own.
+bool is_db_of_redis(const bucket& b, const ring_settings& settings);
 inline bool is_served(const ring& x) { return x.settings.count(setting::served) > 0; }
 
 /// The ordinary plan that lets `node` join, and gives it a copy of each bucket that has one on every member.

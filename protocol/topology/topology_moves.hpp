@@ -35,7 +35,7 @@ std::vector<node_share> shares(const ring& now, const ring_table& before, const 
 
 /// Of what an operator should think before committing to `next`. None of it is an error.
 std::vector<std::string> warnings(const ring& now, const topology_draft& draft, const ring_table& next);
-/// The warnings about changes of buckets, and about the loss of a zone.
+/// The warnings about new names, about changes of buckets, and about the loss of a zone.
 /// @param after the ring to be.
 std::vector<std::string> bucket_warnings(const ring& now, const ring& after);
 

@@ -1,4 +1,5 @@
 #include "base/counted_noun.hpp"
+#include "protocol/ring/ring_names.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_moves.hpp"
 #include "protocol/topology/zone_risks.hpp"
@@ -82,7 +83,9 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
 }
 
 std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
-  auto result = zone_risks(after);
+  auto result = name_warnings(now, after);
+  for (auto& risk : zone_risks(after))
+    result.push_back(std::move(risk));
   for (const auto& b : now.buckets)
     if (after.find_bucket(b.id) == nullptr)
       result.push_back("bucket " + b.name + " is dropped with all that is in it, at once and for good");

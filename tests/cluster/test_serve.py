@@ -1,5 +1,7 @@
 """`crema serve`: a node that starts like Redis, and grows into a cluster without a file or a plan."""
 
+import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -14,6 +16,7 @@ import resp
 from harness import BINARY, SLOWNESS, ClusterCase, child_setup, wait_until
 from network import Network
 from serve import GROWS_WITHIN, PEER_DISTANCE, SECRET, SURVIVES, Served, free_serve_port, run_serve
+from test_users import within
 
 
 class Writer(threading.Thread):
@@ -286,6 +289,22 @@ class Growing(ClusterCase):
         node.kill()
         node.options = ["--protected-mode", "no"]
         self.assertEqual(node.start().wait_ready().ask("GET", "greeting"), b"hello")
+
+    def test_on_all_addresses_only_the_loopback_is_trusted(self):
+        node = Served(self, Network(self, 1)).add("--http-bind", "*").start().wait_log("Ready to accept connections")
+
+        def http_status(host):
+            with contextlib.closing(http.client.HTTPConnection(host, 8390, timeout=GROWS_WITHIN)) as web:
+                web.request("GET", "/status")
+                return web.getresponse().status
+
+        with within(node.namespace), resp.Client(6379, "127.0.0.1") as local:
+            self.assert_error(node.ask("PING"), "DENIED", "loopback", "redis-cli -h 127.0.0.1")
+            self.assertEqual([http_status(node.host), http_status("127.0.0.1")], [403, 200])
+            self.assertEqual(local.call("CLUSTER", "SLOTS")[0][2][0], b"127.0.0.1", "cluster clients stay on the loopback")
+            node.namespace.run(BINARY, "ctl", "password", "--address", node.address, stdin="secret\n")
+            self.assertEqual(node.ask("AUTH", "secret"), "OK")
+            self.assertEqual(local.call("CLUSTER", "SLOTS")[0][2][0], node.host.encode())
 
 
 class OnOneMachine(ClusterCase):

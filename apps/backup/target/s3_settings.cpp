@@ -1,5 +1,6 @@
 #include "apps/backup/target/s3_settings.hpp"
 
+#include "base/saved_text.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "storage/files.hpp"
@@ -15,15 +16,22 @@ namespace {
 using ini_section = std::map<std::string, std::string>;
 using ini_file = std::map<std::string, ini_section>;
 
-std::string trimmed(std::string_view text) {
-  constexpr const char* blanks = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
-  return std::string{text.substr(0, text.find_last_not_of(blanks) + 1)};
-}
+std::string trimmed(std::string_view text) { return std::string{without_blanks(text)}; }
 
 std::string variable(const char* name) {
   const auto* value = std::getenv(name); // NOLINT(concurrency-mt-unsafe): nothing sets variables.
   return trimmed(value != nullptr ? value : "");
+}
+
+result<std::string> secret_variable(const char* name) {
+  auto value = variable(name);
+  auto read = value.empty() ? saved_password{} : read_password(value);
+  if (!read)
+    return fail(name + (" " + read.error().text));
+  auto secret = trimmed(read->text);
+  if (secret == read->text && !read->doubt.empty())
+    return fail(std::string{name} + " has several lines");
+  return secret;
 }
 
 std::string first_of(std::initializer_list<std::string> values) {
@@ -42,12 +50,12 @@ bool has_control_character(std::string_view text) {
 }
 
 /// The indented lines after "s3 =" get names such as "s3.endpoint_url".
-ini_file parse_ini(std::string_view text) {
+ini_file parse_ini(const std::vector<saved_line>& lines) {
   ini_file file;
   std::string section, parent;
-  for (auto raw : split_lines(text)) {
+  for (auto [number, raw] : lines) {
     auto line = trimmed(raw);
-    if (line.empty() || line.front() == '#' || line.front() == ';')
+    if (line.front() == ';')
       continue;
     if (line.front() == '[') {
       section = trimmed(line.substr(1, line.find(']') - 1));
@@ -69,10 +77,15 @@ result<ini_file> read_ini(const char* path_variable, const char* usual_name) {
   auto path = variable(path_variable), home = variable("HOME");
   if (path.empty() && home.empty())
     return ini_file{};
-  auto content = storage::read_file(path.empty() ? home + "/.aws/" + usual_name : path);
+  auto file = path.empty() ? home + "/.aws/" + usual_name : path;
+  auto content = storage::read_file(file);
   if (!path.empty() && !content.what.ok())
     return fail(content.what.error);
-  return parse_ini(content.bytes.value_or(""));
+  auto text = content.bytes.value_or("");
+  auto lines = content_lines(text);
+  if (!lines)
+    return fail(file + " " + lines.error().text);
+  return parse_ini(*lines);
 }
 
 result<ini_section> read_profile() {
@@ -104,9 +117,9 @@ result<void> read_place(std::string_view place, s3_settings& x) {
 }
 
 result<void> read_credentials(ini_section& profile, s3_settings& x) {
-  x.key_id = variable("AWS_ACCESS_KEY_ID");
-  x.secret = variable("AWS_SECRET_ACCESS_KEY");
-  x.session_token = variable("AWS_SESSION_TOKEN");
+  CREMA_TRY(x.key_id, secret_variable("AWS_ACCESS_KEY_ID"));
+  CREMA_TRY(x.secret, secret_variable("AWS_SECRET_ACCESS_KEY"));
+  CREMA_TRY(x.session_token, secret_variable("AWS_SESSION_TOKEN"));
   if (x.key_id.empty() && x.secret.empty()) {
     x.key_id = profile["aws_access_key_id"];
     x.secret = profile["aws_secret_access_key"];

@@ -1,5 +1,6 @@
 #include "apps/serve/redis/conf_file.hpp"
 
+#include "base/saved_text.hpp"
 #include "base/text.hpp"
 #include "gateway/wire/parser.hpp"
 #include "storage/files.hpp"
@@ -33,15 +34,14 @@ public:
     auto content = storage::read_file(file == "-" ? "/dev/stdin" : file);
     if (!content.bytes)
       return fail(content.what.ok() ? file + " does not exist" : content.what.error);
+    auto lines = content_lines(*content.bytes);
+    if (!lines)
+      return fail(file + " " + lines.error().text);
     open_.push_back(file);
-    size_t number = 0;
-    for (auto line : split_lines(*content.bytes)) {
-      auto place = fmt::format("{}:{}: ", file, ++number);
-      auto first = line.find_first_not_of(" \t");
-      if (first != std::string_view::npos && line[first] == '{')
+    for (auto [number, line] : *lines) {
+      if (without_blanks(line).front() == '{')
         return fail(file + " is not a redis.conf. Pass a JSON file with --config");
-      if (first != std::string_view::npos && line[first] != '#')
-        CREMA_CHECK(add_line(line, place));
+      CREMA_CHECK(add_line(line, fmt::format("{}:{}: ", file, number)));
     }
     open_.pop_back();
     return {};

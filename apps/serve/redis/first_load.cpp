@@ -99,7 +99,7 @@ result<void> check_files_to_load(const serve_options& options) {
   CREMA_TRY(auto files, importer::open_source_files(how));
   auto whole_size = files.back().size;
   CREMA_TRY(auto content, importer::survey::of(files, true));
-  if (auto count = content.unsupported(protocol::served_dbs); count > 0 && !options.skip_unsupported)
+  if (auto count = content.unsupported(options.redis.databases); count > 0 && !options.skip_unsupported)
     return fail(
         fmt::format("{} has {} that crema cannot hold. A start lists them, and --skip-unsupported yes loads the rest",
                     found.loaded, protocol::number(count, "item")));
@@ -191,9 +191,7 @@ result<void> first_load::run(const redis_url& node, const std::shared_ptr<spdlog
   auto& why = loaded.error().text;
   why.erase(std::min(why.find(". The import "), why.size())); // Removes advice meant for `crema import`.
   if (auto advice = why.find(" (--skip-unsupported"); advice != std::string::npos)
-    why.replace(advice, std::string::npos,
-                " (`--skip-unsupported yes` loads the rest; a db above 15 can then be created, and filled with "
-                "`crema import FILE --db N`)");
+    why.replace(advice, std::string::npos, " (`--skip-unsupported yes` loads the rest, and `--databases N` adds dbs)");
   return fail(fmt::format("cannot load {}: {}. The node has served no client, and the next start tries again",
                           source_.empty() ? "the data of Redis" : source_, why));
 }

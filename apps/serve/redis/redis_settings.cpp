@@ -48,8 +48,10 @@ result<void> set_log_file(const directive& x, conf_draft& s) {
 
 result<void> set_databases(const directive& x, conf_draft& s) {
   CREMA_TRY(auto count, number_value(x, 1));
-  if (count != protocol::served_dbs)
-    s.warnings.push_back(x.origin + ": crema begins with the dbs 0 to 15, and `crema ctl bucket create` adds others");
+  s.databases = static_cast<uint16_t>(std::clamp<int64_t>(count, protocol::served_dbs, protocol::db_max + 1));
+  if (count != s.databases)
+    s.warnings.push_back(
+        fmt::format("{}: crema has at {} {} dbs", x.origin, count < s.databases ? "least" : "most", s.databases));
   return {};
 }
 

@@ -34,6 +34,7 @@ struct redis_settings {
 
   // Settings of the whole cluster.
   std::map<std::string, std::string> cluster; ///< As in ring::settings. An empty value removes the setting.
+  uint16_t databases = 16;                    ///< The cluster gets at least so many dbs.
   gateway::acl::defined_users users;
   bool all_channels = false; ///< acl-pubsub-default: each user begins with the right to all channels.
   std::string user_rules;    ///< The text that `users` were made of. Their hashes have random salts.

@@ -1,7 +1,7 @@
 #include "apps/serve/redis/redis_users.hpp"
 
 #include "apps/serve/redis/directive_values.hpp"
-#include "base/text.hpp"
+#include "base/saved_text.hpp"
 #include "config/json_reader.hpp"
 #include "gateway/acl/acl_file.hpp"
 #include "storage/files.hpp"
@@ -26,13 +26,13 @@ result<std::vector<directive>> lines_of_aclfile(const directive& aclfile, const 
   if (!file.bytes)
     return aclfile.wrong(file.what.ok() ? path + " does not exist" : file.what.error);
   std::vector<directive> lines;
-  size_t number = 0;
-  for (auto line : split_lines(*file.bytes)) {
-    auto place = fmt::format("{}:{}", path, ++number);
+  auto saved = content_lines(*file.bytes);
+  if (!saved)
+    return aclfile.wrong(path + " " + saved.error().text);
+  for (auto [number, line] : *saved) {
+    auto place = fmt::format("{}:{}", path, number);
     auto words = words_without_quoting(line);
-    if (words.empty() || words.front().front() == '#')
-      continue;
-    if (words.front() != "user")
+    if (words.empty() || words.front() != "user")
       return fail(place + ": a line of an ACL file begins with `user`");
     lines.push_back({"user", {words.begin() + 1, words.end()}, place + ": user"});
   }
