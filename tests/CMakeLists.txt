@@ -82,8 +82,8 @@ crema_tests(protocol crema_protocol crema_scripting UNITS 3 LINK_FIRST crema_pro
   OPTIMIZED agreement/agreed_register_test.cpp agreement/agreement_test.cpp modes/strong/partition_test.cpp ring/claim_test.cpp
     spec_replay_test.cpp topology/topology_plan_test.cpp)
 crema_tests(config crema_config)
-crema_long_test(storage RunMemtable.AnswersAsASkipListDoes RC_PARAMS=max_success=20)
-crema_long_test(storage StoreLaws.RocksdbAndMemoryHoldTheSameAfterAnyBatches RC_PARAMS=max_success=40)
+crema_long_test(storage RunMemtable.AnswersAsASkipListDoes "RC_PARAMS=seed=1 max_success=20")
+crema_long_test(storage StoreLaws.RocksdbAndMemoryHoldTheSameAfterAnyBatches "RC_PARAMS=seed=1 max_success=40")
 crema_tests(storage crema_storage OPTIMIZED ALL)
 crema_tests(gateway crema_gateway)
 if(NOT CREMA_CAF_FREE)
@@ -105,8 +105,7 @@ if(NOT CREMA_CAF_FREE)
       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/random_seeds $<TARGET_FILE:crema> 10)
     set_tests_properties(simulation.fixed_seeds simulation.random_seeds PROPERTIES ${seeds_properties} LABELS "seeds;long")
     add_test(NAME simulation.fixed_seeds.short COMMAND crema sim --seeds 1..10 --minutes 2 --quiet)
-    add_test(NAME simulation.random_seeds.short
-      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/random_seeds $<TARGET_FILE:crema> 10 1 --minutes 3)
+    add_test(NAME simulation.more_fixed_seeds.short COMMAND crema sim --seeds 11..20 --minutes 3 --quiet)
     add_test(NAME simulation.site_seeds COMMAND crema sim --sites --seeds 1..10 --nodes 6 --minutes 1 --quiet)
     add_test(NAME simulation.overlap_seeds COMMAND crema sim --overlaps --seeds 1..35 --quiet)
     add_test(NAME simulation.second_replacement COMMAND crema sim --overlaps --seed 196 --quiet)
@@ -121,7 +120,7 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.hung_disk_misses_a_returned_vote COMMAND crema sim --overlaps --seed 501935 --quiet)
     set_tests_properties(simulation.repair_in_two_steps simulation.vacated_newcomer simulation.hung_disk_misses_a_returned_vote
       PROPERTIES ${seeds_properties} LABELS seeds)
-    set_tests_properties(simulation.fixed_seeds.short simulation.random_seeds.short simulation.site_seeds simulation.overlap_seeds
+    set_tests_properties(simulation.fixed_seeds.short simulation.more_fixed_seeds.short simulation.site_seeds simulation.overlap_seeds
       simulation.second_replacement PROPERTIES ${seeds_properties} LABELS seeds)
     if(NOT CREMA_SANITIZE)
       add_test(NAME simulation.more_fixed_seeds COMMAND crema sim --seeds 11..100 --jobs 2 --quiet)

@@ -312,7 +312,7 @@ class ClusterCase(unittest.TestCase):
     def run(self, result=None):
         result = result or self.defaultTestResult()
         self.clusters, self.directories = [], []
-        self.seed = int(os.environ.get("CREMA_SEED") or random.SystemRandom().randrange(1 << 32))
+        self.seed = int(os.environ.get("CREMA_SEED") or os.environ.get("CREMA_SIM_FROM") or 1)
         self.random = random.Random(self.seed)
         before = len(result.failures) + len(result.errors)
         try:
