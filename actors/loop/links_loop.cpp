@@ -8,6 +8,7 @@
 #include <caf/io/middleman.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
+#include <cassert>
 #include <utility>
 
 namespace crema {
@@ -21,7 +22,7 @@ constexpr int steps_max = 32;
 constexpr std::chrono::microseconds awake_max{500};
 
 thread_local links_loop* polled_loop = nullptr;  // This thread waits for its sockets.
-thread_local links_loop* running_loop = nullptr; // The same loop, or one that this thread helps.
+thread_local links_loop* running_loop = nullptr; // This thread has its turn: the same loop, or one that it helps.
 
 } // namespace
 
@@ -45,7 +46,7 @@ void links_loop::exec_later(caf::resumable* what) {
   auto subtype = what->subtype();
   if (subtype != caf::resumable::io_actor && subtype != caf::resumable::function_object)
     return default_multiplexer::exec_later(what); // To the scheduler.
-  if (running_loop == this)
+  if (has_turn())
     return ready_.push_back(what);
   std::unique_lock lock{mutex_};
   arrived_.push_back(what);
@@ -56,6 +57,18 @@ void links_loop::exec_later(caf::resumable* what) {
     polled_loop->unwoken_.push_back(this);
   else
     alarm_.ring();
+}
+
+bool links_loop::has_turn() const { return running_loop == this; }
+
+void links_loop::on_sockets_changed() {
+  assert(has_turn());
+  has_socket_changes_ = true;
+}
+
+loop_timers& links_loop::timers() {
+  assert(has_turn());
+  return timers_;
 }
 
 void links_loop::run() {
@@ -87,8 +100,10 @@ void links_loop::poll() {
   if (!fall_asleep())
     return static_cast<void>(poll_once(false));
   polls_ = true;
-  if (shares_work_)
+  if (shares_work_) {
+    running_loop = nullptr;
     turn_.unlock();
+  }
   poll_once(true);
   on_event();
 }
@@ -97,6 +112,7 @@ void links_loop::on_event(bool is_of_client) {
   if (std::exchange(polls_, false)) {
     if (shares_work_)
       turn_.lock();
+    running_loop = this;
     awake_since_ = loop_timers::clock::now();
     std::lock_guard lock{mutex_};
     asleep_ = false;
@@ -172,6 +188,7 @@ bool links_loop::take(work& to) {
 }
 
 void links_loop::run_one(caf::resumable* what) {
+  assert(has_turn());
   auto result = what->resume(this, messages_max_);
   if (fast_)
     fast_->on_resumed(what);
@@ -181,7 +198,10 @@ void links_loop::run_one(caf::resumable* what) {
     caf::intrusive_ptr_release(what);
 }
 
-void links_loop::send_later(wide_scribe& x) { to_send_.emplace_back(&x); }
+void links_loop::send_later(wide_scribe& x) {
+  assert(has_turn());
+  to_send_.emplace_back(&x);
+}
 
 void links_loop::send() {
   for (size_t i = 0; i < to_send_.size(); ++i)

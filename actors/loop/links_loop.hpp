@@ -7,7 +7,8 @@
 // lane itself, and it may make a short blocking call instead of passing it to another thread. A busy lane does neither.
 //
 // Invariant: one thread at a time has the loop's turn, and only that thread touches its actors, sockets and timers.
-// "On its thread" means that thread. Only a thread that polls the loop changes which sockets are polled.
+// "On its thread" means that thread, and is asserted. Only a thread that polls the loop changes which sockets are
+// polled.
 #pragma once
 
 #include "actors/loop/loop_alarm.hpp"
@@ -46,7 +47,7 @@ public:
   /// A handler calls this before it touches anything, because another lane may have the turn.
   void on_event(bool is_of_client = false);
   /// On its thread: a handler has asked to be added or removed.
-  void on_sockets_changed() { has_socket_changes_ = true; }
+  void on_sockets_changed();
   /// On its thread: makes a call that usually blocks for about a millisecond, before the loop waits for news. If it
   /// takes much longer, a standby thread runs the loop meanwhile.
   /// @returns false, and does nothing, if the loop is busy or has served several clients since the last request.
@@ -59,13 +60,14 @@ public:
     on_sockets_changed();
   }
   /// On its thread.
-  loop_timers& timers() { return timers_; }
+  loop_timers& timers();
   /// Null unless the transport is "direct".
   fast_path* fast() const { return fast_.get(); }
 
 private:
   using work = std::vector<caf::resumable*>; // Each with a reference that it owns.
 
+  bool has_turn() const;
   void run_until(const std::atomic<bool>& ends, bool is_standby);
   void take_turn(bool is_standby);
   void end_turn();
