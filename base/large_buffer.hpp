@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/pause_point.hpp"
+#include "base/tunable.hpp"
 
 #include <memory>
 #include <string>
@@ -11,6 +12,8 @@ namespace crema {
 
 /// A lane does not copy a buffer of this size in one step.
 constexpr size_t large_buffer_bytes = size_t{8} << 20;
+/// An actor leaves its lane for a request or an answer of this size.
+constexpr protocol::tunable<size_t> off_lane_bytes{large_buffer_bytes, 10, 100};
 
 /// Makes room for `more` bytes of a request. A large buffer gets room for the largest request at once, so that it does
 /// not move again. The part that is never written takes only address space.

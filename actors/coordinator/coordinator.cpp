@@ -235,8 +235,8 @@ struct coordinator_state : request_port, listing_port {
     self->stay_away(false);
   }
   void on_requests(client_batch batch) {
-    auto is_large = [](const client_request& x) { return x.value.size() >= large_buffer_bytes; };
-    if (self->on_loop() && std::any_of(batch.requests.begin(), batch.requests.end(), is_large)) {
+    auto is_large = [](const client_request& x) { return x.value.size() >= off_lane_bytes(); };
+    if (self->is_on_lane() && std::any_of(batch.requests.begin(), batch.requests.end(), is_large)) {
       leave_lane();
       postponed = std::move(batch);
     } else {

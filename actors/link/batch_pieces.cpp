@@ -101,7 +101,7 @@ template <class Out, class In>
 bool batch_pieces<Out, In>::is_piece_of_large(In& batch) {
   const auto& items = batch_items(batch);
   return !items.empty() && items.front().what == decltype(items.front().what)::piece &&
-         protocol::whole_size_of(items.front().data) >= large_buffer_bytes;
+         protocol::whole_size_of(items.front().data) >= off_lane_bytes();
 }
 
 template <class Out, class In>

@@ -9,7 +9,8 @@
 namespace crema {
 
 loop_actor::loop_actor(caf::actor_config& cfg)
-    : caf::event_based_actor(cfg), loop_(dynamic_cast<links_loop*>(cfg.host)) {}
+    : caf::event_based_actor(cfg), loop_(dynamic_cast<links_loop*>(cfg.host)),
+      has_simulated_lane_(dynamic_cast<simulated_lane*>(cfg.host) != nullptr) {}
 
 void loop_actor::enqueue(caf::mailbox_element_ptr what, caf::execution_unit* from) {
   caf::event_based_actor::enqueue(std::move(what), loop_ == nullptr ? from : away_ ? nullptr : loop_);
@@ -20,11 +21,13 @@ caf::resumable::subtype_t loop_actor::subtype() const {
 }
 
 caf::resumable::resume_result loop_actor::resume(caf::execution_unit* here, size_t messages_max) {
-  if (loop_ == nullptr)
-    return caf::event_based_actor::resume(here, messages_max);
+  if (loop_ == nullptr) {
+    is_on_lane_ = has_simulated_lane_ && !away_;
+    return caf::event_based_actor::resume(here, has_simulated_lane_ ? 1 : messages_max);
+  }
   for (size_t handled = 0; handled < messages_max; ++handled) {
-    on_loop_ = here == loop_;
-    if (away_ == on_loop_) {
+    is_on_lane_ = here == loop_;
+    if (away_ == is_on_lane_) {
       intrusive_ptr_add_ref(ctrl());
       if (away_)
         home_system().scheduler().enqueue(this);
@@ -58,14 +61,14 @@ void loop_actor::leave_lane_for(caf::actor_clock::duration_type duration) {
 }
 
 void loop_actor::flush_soon() {
-  if (on_loop_ && in_handler_ && mailbox().empty())
+  if (is_on_lane_ && in_handler_ && mailbox().empty())
     flush_next_ = true;
   else
     send(this, flush{});
 }
 
 void loop_actor::remind(std::chrono::nanoseconds after, caf::message what) {
-  if (on_loop_)
+  if (running_loop() != nullptr)
     loop_->timers().add(loop_timers::clock::now() + after, ctrl(), std::move(what));
   else
     delayed_send(this, after, std::move(what));

@@ -1,12 +1,13 @@
-// An actor that may run on a lane (lanes.hpp), where sockets are read and written: requests meet no other thread then.
-// Everything there waits for it, on a node's only lane heartbeats too. So what takes long, or waits for the disk, it
-// does elsewhere: it leaves the loop for that, with its mailbox, and comes back.
+// An actor that may run on a lane (lanes.hpp), the thread that reads and writes the sockets, so that a request needs no
+// other thread. The actor delays everything else on its lane, and on a node's only lane the heartbeats too. So it moves
+// to a thread of the scheduler, with its mailbox, for work that takes long or waits for the disk.
 #pragma once
 
 #include <caf/actor_clock.hpp>
 #include <caf/actor_config.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
+#include <caf/scoped_execution_unit.hpp>
 
 #include <atomic>
 #include <chrono>
@@ -16,6 +17,11 @@
 namespace crema {
 
 class links_loop;
+
+/// A lane without a thread, for the simulator. The scheduler runs its actors, which follow the rules of a lane.
+struct simulated_lane : caf::scoped_execution_unit {
+  using caf::scoped_execution_unit::scoped_execution_unit;
+};
 
 class loop_actor : public caf::event_based_actor {
 public:
@@ -29,8 +35,12 @@ public:
   using caf::event_based_actor::consume;
   caf::invoke_message_result consume(caf::mailbox_element& x) override;
 
-  bool on_loop() const { return on_loop_; }
+  /// True while work must not block.
+  bool is_on_lane() const { return is_on_lane_; }
+  /// Null if the actor has no lane, or a simulated one.
   links_loop* loop() const { return loop_; }
+  /// The loop, for its timers and sockets. Null also while the actor is away.
+  links_loop* running_loop() const { return is_on_lane_ ? loop_ : nullptr; }
   /// Decides whether the following messages are handled off the lane, on a thread of the scheduler.
   void stay_away(bool away) { away_ = away; }
   bool is_away() const { return away_; }
@@ -50,10 +60,11 @@ public:
 
 private:
   links_loop* loop_;
+  bool has_simulated_lane_;
   std::function<void()> flush_;
   bool in_handler_ = false, flush_next_ = false, registered_ = false;
-  bool on_loop_ = false;           // While it runs.
-  std::atomic<bool> away_ = false; // Also read by those who send it something.
+  bool is_on_lane_ = false;        // For the current message.
+  std::atomic<bool> away_ = false; // Senders read it too.
   caf::actor_clock::time_point away_until_{};
 };
 

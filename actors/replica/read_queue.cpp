@@ -44,7 +44,8 @@ bool read_queue::answer_warm_reads(const answer_fn& answer) {
   std::vector<read> kept;
   answer_all(&kept, answer);
   reads_done_ -= kept.size();
-  std::move(kept.begin(), kept.end(), std::back_inserter(reads_));
+  if (!planted(bug::cold_read_dropped))
+    std::move(kept.begin(), kept.end(), std::back_inserter(reads_));
   return reads_.empty();
 }
 

@@ -48,7 +48,7 @@ result<void> check(replica_self self, const Request& x) {
 }
 
 /// Upkeep reads keys that nobody has used for long, so it is likely to wait for the disk.
-bool upkeep_must_leave_lane(replica_self self) { return self->on_loop() && self->state.work->upkeep_reads_keys(); }
+bool upkeep_must_leave_lane(replica_self self) { return self->is_on_lane() && self->state.work->upkeep_reads_keys(); }
 
 /// What nobody needs any more goes as fast as requests allow: it may be made faster than settlements come.
 void clean_up(replica_self self) {
@@ -143,7 +143,7 @@ void on_primary_tick(replica_self self) {
   self->state.ticks = false;
   self->state.jobs.run<needs::writable_store>([self] {
     auto& st = self->state;
-    st.work->set_on_lane(self->on_loop());
+    st.work->set_on_lane(self->is_on_lane());
     auto wanted = st.work->on_time(st.leaves, answers(self));
     if (!wanted.empty() && st.ring_manager)
       self->send(st.ring_manager, roles_wanted{st.work->epoch(), std::move(wanted)});
@@ -359,7 +359,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
 
 } // namespace
 
-bool replica_state::is_on_lane() const { return self_->on_loop(); }
+bool replica_state::is_on_lane() const { return self_->is_on_lane(); }
 void replica_state::leave_lane() { self_->stay_away(true); }
 void replica_state::request_off_lane_turn() { self_->send(self_, elsewhere_turn{}); }
 void replica_state::request_background_turn() { self_->send(self_, background_turn{}); }

@@ -1,6 +1,7 @@
 // Which operations of a batch a replica handles at once, and which wait: for a ring, the store, or another thread.
 #include "actors/replica/replica_state.hpp"
 #include "protocol/data/vnode_clocks.hpp"
+#include "protocol/planted.hpp"
 
 #include <fmt/format.h>
 
@@ -81,7 +82,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
   st.senders[source].node = batch.from;
   st.senders[source].expected += batch.ops.size();
   auto late = is_late(self, batch.heard);
-  st.work->set_on_lane(self->on_loop());
+  st.work->set_on_lane(self->is_on_lane());
   st.work->prefetch(batch.ops);
   auto may_write = first && !st.work->waiting() && read_ahead(st, batch, late);
   for (auto& op : batch.ops) {
@@ -144,10 +145,11 @@ void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batc
     return;
   if (batch.epoch > st.work->epoch())
     return wait_for_ring(self, from, std::move(batch));
-  if (self->on_loop() &&
+  if (self->is_on_lane() &&
       std::any_of(batch.ops.begin(), batch.ops.end(), [&st](const auto& op) { return st.work->may_take_long(op); }))
     return st.jobs.run<needs::off_lane>(taking_again(self, from, std::move(batch)));
-  if (!take(self, from, batch, !st.jobs.has_waiting_writes()))
+  auto overtakes = protocol::planted(protocol::bug::cold_write_overtaken) && self->is_away();
+  if (!take(self, from, batch, overtakes || !st.jobs.has_waiting_writes()))
     st.jobs.wait_for_store([self, from, rest = std::move(batch)]() mutable { return take(self, from, rest, true); });
   leave_lane_if_cold(self);
   want_flush(self);

@@ -103,7 +103,7 @@ void resume_loaded(replica_self self) {
     return;
   self->state.jobs.run<needs::writable_store>([self] {
     self->state.resumes_loaded = false;
-    self->state.work->set_on_lane(self->on_loop());
+    self->state.work->set_on_lane(self->is_on_lane());
     if (!self->state.stops)
       self->state.work->resume_loaded();
     want_flush(self);
@@ -147,13 +147,13 @@ void do_flush(replica_self self) {
   auto& st = self->state;
   st.flush_pending = false;
   auto began = self->clock().now();
-  st.work->set_on_lane(self->on_loop());
+  st.work->set_on_lane(self->is_on_lane());
   auto done = st.work->flush(answers(self));
   send_all(self);
   auto routine = st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
   if (done.ok() && st.work->needs_sync())
     st.work->begin_sync(told_by<store_has_synced>(self), [self](std::function<void()> sync) {
-      return self->on_loop() && self->loop()->try_blocking_call(std::move(sync));
+      return self->running_loop() != nullptr && self->running_loop()->try_blocking_call(std::move(sync));
     });
   if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.
     st.senders.clear();

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bitset>
 #include <utility>
 
 namespace crema::simulation {
@@ -147,6 +148,8 @@ config::cluster_config cluster_of(const run_options& o) {
   return cluster;
 }
 
+bool has_lanes(uint64_t seed) { return std::bitset<64>{seed}.count() % 2 == 1; }
+
 world::options world_options(const run_options& o) {
   world::options w;
   if (o.seed % 4 >= 2)
@@ -164,6 +167,7 @@ world::options world_options(const run_options& o) {
     w.logs.window_bytes = w.logs.page_bytes * dice.between(0, 8);
   }
   w.seed = o.seed;
+  w.has_lanes = has_lanes(o.seed);
   w.cluster = cluster_of(o);
   w.spares = has_topology(o) ? 2 : 0;
   w.mixed_versions = mixes_versions(o);

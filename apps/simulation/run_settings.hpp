@@ -10,6 +10,8 @@ namespace crema::simulation {
 /// asked for by name, all nodes speak the newest version.
 bool mixes_versions(const run_options& options);
 config::cluster_config cluster_of(const run_options& options);
+/// True for half of the seeds, independently of the settings that follow their remainders.
+bool has_lanes(uint64_t seed);
 world::options world_options(const run_options& options);
 
 } // namespace crema::simulation

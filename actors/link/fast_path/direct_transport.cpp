@@ -24,7 +24,7 @@ template <class Batch>
 void send_by_lane(loop_actor& from, const caf::actor& to, Batch& batch) {
   auto& lane = *from.loop();
   from.let_peers_answer();
-  if (from.on_loop())
+  if (from.running_loop() != nullptr)
     return send_from_lane(lane, &from, to, batch);
   lane.post([&lane, sender = caf::actor{&from}, to, later = std::move(batch)]() mutable {
     send_from_lane(lane, sender, to, later);
@@ -37,8 +37,8 @@ void send_by_either_way(loop_actor& from, const caf::actor& to, Batch& batch) {
   auto has_own_thread = from.loop() != nullptr && from.loop() != &loop_of(from.system());
   if (has_own_thread && receiver != nullptr && receiver->node() != from.ctrl()->node())
     return send_by_lane(from, to, batch);
-  auto* link =
-      from.on_loop() && receiver != nullptr ? direct_transport::of(*from.loop()).routes.link_to(*receiver) : nullptr;
+  auto* loop = from.running_loop();
+  auto* link = loop != nullptr && receiver != nullptr ? direct_transport::of(*loop).routes.link_to(*receiver) : nullptr;
   if (link == nullptr)
     return from.send(to, std::move(batch));
   from.let_peers_answer();

@@ -276,7 +276,7 @@ void eventual_rules::answer_when_durable(size_t source, replica_answer a, const 
 /// A convergent write is decoded member by member, also if its key is new.
 bool eventual_rules::may_take_long(const replica_op& op) const {
   constexpr size_t convergent_bytes = size_t{64} << 10;
-  return context_.objects().is_large(op.key) || op.data.size() >= large_buffer_bytes ||
+  return context_.objects().is_large(op.key) || op.data.size() >= off_lane_bytes() ||
          (op.data.size() >= convergent_bytes &&
           context_.ring().find_bucket(op.bucket)->conflict == conflict_rule::crdt);
 }

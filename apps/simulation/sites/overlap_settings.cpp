@@ -1,5 +1,6 @@
 #include "apps/simulation/sites/overlap_settings.hpp"
 
+#include "apps/simulation/run_settings.hpp"
 #include "protocol/ring/zone_copies.hpp"
 
 #include <fmt/format.h>
@@ -58,6 +59,7 @@ world::options draw_cluster(uint64_t seed) {
   random_stream dice{seed * 17};
   world::options o;
   o.seed = seed;
+  o.has_lanes = has_lanes(seed);
   o.spares = 2;
   o.coordinators = o.shards = 1;
   o.samples_wire = true;

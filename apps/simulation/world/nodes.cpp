@@ -243,6 +243,8 @@ void world::impl::start(size_t n) {
   o.id = x.id;
   o.shards = opts.shards;
   o.coordinators = opts.coordinators;
+  if (opts.has_lanes)
+    o.lanes.assign(std::max(o.shards, o.coordinators), &lane);
   o.clocks = std::make_shared<const std::vector<std::pair<vnode_id, protocol::dot_clock>>>(std::move(clocks.clocks));
   o.probe_disk = [disk](const std::function<void(std::string)>& done) { disk->sync_later([done] { done({}); }); };
   o.spawned = [&x](const node_children& children) { x.children = children; };

@@ -75,6 +75,7 @@ public:
     bool mixed_versions = false;    ///< Nodes speak different versions of messages, and another one after each start.
     size_t coordinators = 2;        ///< Per node.
     size_t shards = 2;              ///< Per node.
+    bool has_lanes = false; ///< Coordinators and replicas leave a lane for cold or large work, as on a real node.
     /// Only a sample of the heartbeats and lease notes is serialized, which is faster. bytes() is then too low.
     bool samples_wire = false;
     sim_time zone_delay{}; ///< Added to each message between nodes whose configured zones differ.

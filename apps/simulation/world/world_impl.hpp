@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/interfaces.hpp"
+#include "actors/loop/loop_actor.hpp"
 #include "actors/shared/node_clock.hpp"
 #include "apps/simulation/world/event_loop.hpp"
 #include "apps/simulation/world/network.hpp"
@@ -118,6 +119,7 @@ struct world::impl final : network_host {
   trace_log traced;
   random_stream random;
   event_loop loop;
+  simulated_lane lane{&loop.system()};
   network net;
   std::vector<node> nodes;
   std::vector<known_ring> rings;          // By epoch.

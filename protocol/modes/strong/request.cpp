@@ -8,6 +8,7 @@
 #include "base/bytes.hpp"
 #include "base/large_buffer.hpp"
 #include "base/pause_point.hpp"
+#include "base/tunable.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 
 #include <algorithm>
@@ -203,8 +204,8 @@ std::optional<request> decode_request(std::string_view bytes) {
 }
 
 bool may_take_long(std::string_view request, const is_slow_fn& is_slow) {
-  constexpr size_t large_bytes = size_t{1} << 20; // Even decoding it takes milliseconds.
-  if (request.size() >= large_bytes)
+  constexpr tunable<size_t> large_bytes{size_t{1} << 20, 20, 200}; // Even decoding it takes milliseconds.
+  if (request.size() >= large_bytes())
     return true;
   byte_reader in{request};
   in.u8();
