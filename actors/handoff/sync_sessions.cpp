@@ -259,8 +259,8 @@ void sync_sessions::after_part(const session_ptr& s, const fill_page& page) {
 }
 
 void sync_sessions::fetch_part(const session_ptr& s) {
-  // A copy from before a fence carries the tombstones, and takes the room that their collection needs.
-  if (ctx_.env->shared->disks.own() != protocol::disk_level::ample && s->epoch < ctx_.ring->last_fencing())
+  // A copy from before an expulsion carries the tombstones, and takes the room that their collection needs.
+  if (ctx_.env->shared->disks.own() != protocol::disk_level::ample && s->epoch < ctx_.ring->last_expulsion())
     return finish(s, "tombstones are collected first");
   ask_in_turn(s, ctx_.env->pages.bytes_max, [this, s](uint32_t bytes_max) {
     auto request = s->copy.next.about(ctx_.ring->epoch, s->vnode);

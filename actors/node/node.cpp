@@ -160,8 +160,8 @@ void unlink_peer(node_self self, const peer_unlinked& x) {
   update_condition(self);
 }
 
-bool is_fenced_from(const node_state& st, node_id peer) {
-  return st.ring->is_fenced(peer) || st.ring->is_fenced(st.env->self);
+bool is_parted_by_expulsion(const node_state& st, node_id peer) {
+  return st.ring->is_expelled(peer) || st.ring->is_expelled(st.env->self);
 }
 
 void keep_ring(node_self self, protocol::ring_ptr ring) {
@@ -181,12 +181,12 @@ void on_ring(node_self self, protocol::ring_ptr ring) {
   auto& st = self->state;
   keep_ring(self, std::move(ring));
   for (const auto& [id, p] : st.peers)
-    if (p.linked && is_fenced_from(st, id))
+    if (p.linked && is_parted_by_expulsion(st, id))
       unlink_peer(self, {id, "a removal is final"});
   if (st.options.ring_changed)
     st.options.ring_changed(st.ring);
   self->send(st.ring_manager, ring_taken{st.ring->epoch});
-  if (st.ring->find(st.env->self) == nullptr || st.ring->is_fenced(st.env->self))
+  if (st.ring->find(st.env->self) == nullptr || st.ring->is_expelled(st.env->self))
     no_member_any_more(self);
   else if (std::exchange(st.left, false)) // By force, on the word of an operator who did not know.
     set_drained(self, false);
@@ -214,7 +214,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
   return behavior_of<node_messages>(
       [self](const hello& x) { return on_hello(self, x); },
       [self](const peer_linked& x) {
-        if (is_fenced_from(self->state, x.node))
+        if (is_parted_by_expulsion(self->state, x.node))
           return;
         auto& p = peer_of(self, x.node);
         p.linked = true;

@@ -60,7 +60,7 @@ caf::result<welcome> on_hello(node_self self, const hello& x) {
   auto member = std::find_if(members.begin(), members.end(), [&](const auto& m) { return m.name == x.node; });
   auto code = errc::not_owner;
   auto no_member = false; // And may stop, unless it knows a newer epoch.
-  if (why.empty() && (member == members.end() || member->fenced != 0)) {
+  if (why.empty() && (member == members.end() || member->expelled != 0)) {
     auto was_here = member != members.end() || st.ring->find_removed(x.node) != nullptr;
     why = was_here ? fmt::format("{} was removed from the cluster (as of epoch {})", x.node, st.ring->epoch)
                    : fmt::format("{} is not a member of the cluster as {} knows it (epoch {}): to join, it needs an "

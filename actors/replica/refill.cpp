@@ -29,15 +29,15 @@ size_t copied_bytes(std::string_view record, fill_stage stage) {
   return record.size() + (!large ? 0 : stage == fill_stage::rest ? std::min(large->bytes, part_bytes) : large->bytes);
 }
 
-/// Estimates the node's tombstones from those of this shard. Once a member is fenced, a low disk counts as full, or the
-/// copies would take each byte that is freed. Each vnode still gets a rare turn, because its hints can hold up
+/// Estimates the node's tombstones from those of this shard. Once a member is expelled, a low disk counts as full, or
+/// the copies would take each byte that is freed. Each vnode still gets a rare turn, because its hints can hold up
 /// collection.
 bool waits_for_tombstones(vnode_table& vnodes, partition_id partition, protocol::disk_state disk) {
   using protocol::disk_level;
   constexpr protocol::tunable<uint64_t> reports_per_turn{509, 2, 8};
   if (disk.level == disk_level::ample)
     return false;
-  if (disk.level != disk_level::exhausted && vnodes.ring().last_fencing() != 0) {
+  if (disk.level != disk_level::exhausted && vnodes.ring().last_expulsion() != 0) {
     if ((vnodes.reports() + uint64_t{partition} * 97) % reports_per_turn() == 0)
       return false;
     disk.level = disk_level::full;

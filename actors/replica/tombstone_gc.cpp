@@ -52,7 +52,7 @@ bool tombstone_gc::is_first_owner(vnode_id id) const {
   const auto& ring = vnodes_.ring();
   auto kept = ring.kept.find(id);
   const auto& row = kept != ring.kept.end() ? kept->second : ring.owners[id.partition];
-  auto first = std::find_if(row.begin(), row.end(), [&ring](node_id x) { return !ring.is_fenced(x); });
+  auto first = std::find_if(row.begin(), row.end(), [&ring](node_id x) { return !ring.is_expelled(x); });
   return first != row.end() && *first == env_->self;
 }
 
@@ -137,7 +137,7 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
   size_t convergent_bytes = 0;
   // A removal waits for this work, so keys that another owner has yet to purge must not use up the turn.
   constexpr size_t fruitless_max = 16;
-  auto yields = absent_ == protocol::absence::fenced && at.node.rule() == conflict_rule::crdt;
+  auto yields = absent_ == protocol::absence::expelled && at.node.rule() == conflict_rule::crdt;
   auto removed_before = due_entries_removed_;
   size_t looked = 0;
   for (const auto& g : due_entries) {

@@ -42,7 +42,7 @@ public:
 
 private:
   void apply_limit();
-  /// True if this node is the first owner that is not fenced. That owner purges and counts expired keys.
+  /// True if this node is the first owner that is not expelled. That owner purges and counts expired keys.
   bool is_first_owner(vnode_id id) const;
   /// @returns how many entries of the queue it looked at.
   size_t clean(held_vnode& at, const protocol::settle_task& task, const settlement& all, size_t due_entries_max,

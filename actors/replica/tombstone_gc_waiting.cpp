@@ -11,7 +11,7 @@ namespace crema {
 bool tombstone_gc::empty_expired(const answer_fn& answer) {
   constexpr uint64_t clocks_apart_ms = 5000;
   constexpr size_t bytes_max = size_t{16} << 20;
-  if ((absent_ <= protocol::absence::fenced && env_->shared->disks.own() < protocol::disk_level::low) ||
+  if ((absent_ <= protocol::absence::expelled && env_->shared->disks.own() < protocol::disk_level::low) ||
       !env_->time_is_confirmed())
     return false;
   commit_.write_now(answer); // The reads below must see every pending write.

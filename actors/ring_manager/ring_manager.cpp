@@ -9,7 +9,7 @@
 #include "config/json_text.hpp"
 #include "protocol/health/ring_events.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/topology/fencing.hpp"
+#include "protocol/topology/expulsion.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -151,8 +151,8 @@ void step_if_due(ring_manager_self self) {
   note_hindered_members(st);
   auto step = protocol::next_step(st.ring(), st.state);
   if (!step && st.ring().joint() && st.env->shared->condition.get().needs_tombstone_space &&
-      too_old_for_settings(st, first_with_sites, "fencing needs").empty())
-    step = protocol::plan_fencing(st.ring(), [&st](node_id x) { return x == st.env->self || st.peers.count(x) > 0; });
+      too_old_for_settings(st, first_with_sites, "expulsion needs").empty())
+    step = protocol::plan_expulsion(st.ring(), [&st](node_id x) { return x == st.env->self || st.peers.count(x) > 0; });
   if (!step)
     return st.next_step.reset();
   if (st.next_step.waited(st.now()) < turn(st) || st.found_no_majority_just_now())

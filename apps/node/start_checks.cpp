@@ -174,7 +174,7 @@ std::vector<config::problem> check_start_and_data(config::cluster_config file, c
 std::string former_member_text(const config::cluster_config& config, const config::node_config& me,
                                const protocol::ring& stored) {
   const auto* named = stored.find(me.name);
-  auto is_unaware = named != nullptr && named->fenced == 0 && stored.find_removed(me.name) == nullptr;
+  auto is_unaware = named != nullptr && named->expelled == 0 && stored.find_removed(me.name) == nullptr;
   return fmt::format("{} is no member of cluster {} any more, {} epoch {}: to let it in again, give it an empty "
                      "data_dir (now {}) and start it with --join{}",
                      me.name, config.cluster, is_unaware ? "because it was removed after" : "as of", stored.epoch,

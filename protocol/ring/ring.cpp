@@ -90,15 +90,15 @@ bool ring::is_vacated(node_id id) const {
   return m != nullptr && m->is_vacated();
 }
 
-bool ring::is_fenced(node_id id) const {
+bool ring::is_expelled(node_id id) const {
   const auto* m = find(id);
-  return m != nullptr && m->fenced != 0;
+  return m != nullptr && m->expelled != 0;
 }
 
-uint64_t ring::last_fencing() const {
+uint64_t ring::last_expulsion() const {
   uint64_t last = 0;
   for (const auto& m : members)
-    last = std::max(last, m.fenced);
+    last = std::max(last, m.expelled);
   return last;
 }
 
@@ -200,7 +200,7 @@ bool ring::uses_sites() const {
   auto has_vacated = [](const std::vector<member>& all) {
     return std::any_of(all.begin(), all.end(), [](const member& m) { return m.is_vacated(); });
   };
-  return last_vacating != 0 || last_fencing() != 0 || has_vacated(members) ||
+  return last_vacating != 0 || last_expulsion() != 0 || has_vacated(members) ||
          (job && has_vacated(job->members_before)) ||
          std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_zone_settings(); });
 }

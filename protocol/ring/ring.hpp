@@ -39,8 +39,8 @@ struct member {
   uint64_t directory = 0; ///< The random id of its data directory; 0: not known, as in the first epoch.
   member_state state = member_state::full;
   uint64_t named = 0; ///< The epoch that first named this directory.
-  /// The epoch from which on this gone member can never return (topology/fencing.hpp). 0: it is not fenced.
-  uint64_t fenced = 0;
+  /// The epoch from which on this gone member can never return (topology/expulsion.hpp). 0: it is not expelled.
+  uint64_t expelled = 0;
 
   /// True if it is to own partitions.
   bool stays() const { return state == member_state::full || state == member_state::joining; }
@@ -55,7 +55,7 @@ struct member {
     return std::tie(a.id, a.name, a.host, a.zone, a.weight, a.peer_port, a.resp_port, a.directory, a.state, a.named) ==
                std::tie(b.id, b.name, b.host, b.zone, b.weight, b.peer_port, b.resp_port, b.directory, b.state,
                         b.named) &&
-           a.fenced == b.fenced;
+           a.expelled == b.expelled;
   }
   friend bool operator!=(const member& a, const member& b) { return !(a == b); }
 };
@@ -198,7 +198,7 @@ struct ring {
   /// True if it has a budget or an eviction policy.
   bool uses_eviction() const;
   bool orders_pipelines() const;
-  /// True if a bucket has a setting for zones, or a member is or was vacated, or is fenced.
+  /// True if a bucket has a setting for zones, or a member is or was vacated, or is expelled.
   bool uses_sites() const;
   /// True if it has kept rows, or a vacated member that votes.
   bool uses_partial_vacating() const;
@@ -210,9 +210,9 @@ struct ring {
   const member* find(node_id id) const;
   const member* find(std::string_view name) const;
   bool is_vacated(node_id id) const;
-  bool is_fenced(node_id id) const;
-  /// The epoch in which a present member was last fenced. 0: none is.
-  uint64_t last_fencing() const;
+  bool is_expelled(node_id id) const;
+  /// The epoch in which a present member was last expelled. 0: none is.
+  uint64_t last_expulsion() const;
   /// The last one of that name.
   const former_member* find_removed(std::string_view name) const;
   /// Also finds hidden buckets.

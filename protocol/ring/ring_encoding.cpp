@@ -28,7 +28,7 @@ void members_layout(Io& io, Members& members, uint8_t format) {
     if (format != ring_format::first)
       io(as_be16(m.peer_port), as_be16(m.resp_port), as_u64(m.directory), m.state, m.named);
     if (format >= ring_format::sites)
-      io(m.fenced);
+      io(m.expelled);
   });
 }
 
@@ -141,7 +141,7 @@ bool are_valid_members(const std::vector<member>& members, uint8_t format) {
                     : format >= ring_format::sites ? member_state::vacated
                                                    : member_state::gone;
   return ids_ascend(members) && all_pass(members, [last_state](const member& m) {
-           return m.state <= last_state && (m.fenced == 0 || m.state == member_state::gone);
+           return m.state <= last_state && (m.expelled == 0 || m.state == member_state::gone);
          });
 }
 

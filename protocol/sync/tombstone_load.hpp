@@ -12,7 +12,7 @@
 namespace crema::protocol {
 
 /// The state of the absent member that will delay the collection of tombstones the longest.
-enum class absence : uint8_t { none, fenced, being_removed, indefinite };
+enum class absence : uint8_t { none, expelled, being_removed, indefinite };
 
 /// The load of one shard, or the sum of a node.
 struct tombstone_load {

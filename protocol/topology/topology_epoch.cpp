@@ -1,7 +1,7 @@
 #include "protocol/topology/topology_epoch.hpp"
 
 #include "protocol/ring/zone_copies.hpp"
-#include "protocol/topology/fencing.hpp"
+#include "protocol/topology/expulsion.hpp"
 #include "protocol/topology/sharding_job.hpp"
 
 #include <algorithm>
@@ -65,7 +65,7 @@ void review_buckets(const ring& now, ring& after) {
 }
 
 ring as_next_epoch(const ring& now, ring after) {
-  assert(keeps_fences(now, after));
+  assert(keeps_expulsions(now, after));
   after.epoch = now.epoch + 1;
   after.since.resize(after.owners.size());
   review_buckets(now, after);

@@ -118,7 +118,7 @@ private:
       changes_.push_back("force: " + to_words(remove_node{name}));
     }
     for (const auto& m : now_.members)
-      if (m.fenced != 0 && !names.empty())
+      if (m.expelled != 0 && !names.empty())
         lost_.insert(m.id);
     return {};
   }

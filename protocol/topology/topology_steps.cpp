@@ -125,7 +125,7 @@ or_refused<ring> cancel_change(const ring& now, std::optional<uint64_t> job) {
         after.members.back().zone = before.zone;
       }
     }
-    if (m.fenced != 0 && after.members.back().state != member_state::gone)
+    if (m.expelled != 0 && after.members.back().state != member_state::gone)
       return refused{"cancel: the removal of " + m.name +
                      " is final, because full disks needed the space of its tombstones, so its data would revive "
                      "deleted keys (allowed: a further plan, such as the join of an empty node)"};

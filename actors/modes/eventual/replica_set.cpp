@@ -48,8 +48,8 @@ void replica_set::add_holders(const std::vector<node_id>& others) {
 
 std::optional<node_id> replica_set::next_fallback(bool stays_in_zone) {
   const auto& disks = context().env->shared->disks;
-  // New hints would hold back the tombstones whose space the removal of a fenced member needs.
-  if (op_.writing() && disks.any_is_full() && context().peers.ring().last_fencing() != 0)
+  // New hints would hold back the tombstones whose space the removal of an expelled member needs.
+  if (op_.writing() && disks.any_is_full() && context().peers.ring().last_expulsion() != 0)
     return std::nullopt;
   if (!op_.bucket->sloppy || request().read_from)
     return std::nullopt;

@@ -35,7 +35,7 @@ public:
   }
 
 private:
-  /// Keeps one disk exhausted after a node has died for good, so that its removal has to fence it.
+  /// Keeps one disk exhausted after a node has died for good, so that its removal has to expel it.
   void stall_removal(int ticks_left) {
     if (s_.dead)
       s_.w.set_disk_level(*s_.dead == 0 ? 1 : 0, --ticks_left > 0 ? disk_level::exhausted : disk_level::ample);

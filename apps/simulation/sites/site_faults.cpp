@@ -119,7 +119,7 @@ private:
       s_.w.set_disk_level(n, level);
   }
 
-  /// The removal cannot copy, so it fences the dead member. An operator tries to cancel it before or after that.
+  /// The removal cannot copy, so it expels the dead member. An operator tries to cancel it before or after that.
   void remove_on_full_disks(size_t at) {
     s_.w.trace("a member is removed on full disks");
     --s_.disks_left;

@@ -10,7 +10,7 @@ namespace crema::protocol {
 
 namespace {
 
-/// The holders of a vnode, without fenced members.
+/// The holders of a vnode, without expelled members.
 struct holder_sets {
   std::vector<node_id> awaited;
   std::vector<node_id> unfilled; ///< Next owners without a whole copy, if they need the space that collection frees.
@@ -21,12 +21,12 @@ struct holder_sets {
 holder_sets split_holders(const sync_mirror& m, vnode_id vnode) {
   if (!m.ring->joint())
     return {m.holders_of(vnode), {}};
-  auto needs_space = m.has_full_disk || m.ring->last_fencing() != 0;
+  auto needs_space = m.has_full_disk || m.ring->last_expulsion() != 0;
   holder_sets result;
   for (auto holder : m.holders_of(vnode)) {
     const auto* note = m.note_of_linked(holder, vnode);
     auto is_unfilled = needs_space && !m.owns(holder, vnode) && note != nullptr && !note->gives();
-    if (!m.is_fenced(holder))
+    if (!m.is_expelled(holder))
       (is_unfilled ? result.unfilled : result.awaited).push_back(holder);
   }
   return result;
@@ -68,12 +68,12 @@ bool is_temporary_somewhere(const sync_mirror& m, vnode_id vnode) {
   });
 }
 
-/// The condition for every drop: all current owners but fenced ones have `dots` on disk. An early drop, which gives up
-/// on absent owners, needs W owners. This node counts: if it has just become an owner, its shard keeps the hints.
+/// The condition for every drop: all current owners but expelled ones have `dots` on disk. An early drop, which gives
+/// up on absent owners, needs W owners. This node counts: if it has just become an owner, its shard keeps the hints.
 bool may_drop(const sync_mirror& m, vnode_id vnode, const dot_clock& dots, bool is_early) {
   auto owners = m.owners_of(vnode);
   size_t safe = std::count_if(owners.begin(), owners.end(), [&](node_id x) {
-    return m.has_all(x, vnode, dots) || (is_early ? x == m.self : m.is_fenced(x));
+    return m.has_all(x, vnode, dots) || (is_early ? x == m.self : m.is_expelled(x));
   });
   return safe >= (is_early ? m.w_of(vnode) : owners.size());
 }
@@ -97,15 +97,15 @@ bool plan_hint_drop(const sync_mirror& m, const own_vnode& v, sync_plan& out) {
 }
 
 /// A peer's time counts only if the peer has reported all its writes up to that time. By an outdated ring it reports
-/// nothing to new owners, and may still take old writes from a fenced member.
+/// nothing to new owners, and may still take old writes from an expelled member.
 std::optional<member_time> time_floor(const sync_mirror& m) {
   member_time result{UINT64_MAX, UINT64_MAX};
-  auto epoch_min = m.ring->last_fencing();
+  auto epoch_min = m.ring->last_expulsion();
   for (auto since : m.ring->since)
     epoch_min = std::max(epoch_min, since);
   for (const auto& x : m.ring->members) {
     auto is_planted = planted(bug::absent_forgotten) || (planted(bug::floor_skips_vacated) && x.is_vacated());
-    if (m.is_fenced(x.id) || (is_planted && x.id != m.self && !m.is_linked(x.id)))
+    if (m.is_expelled(x.id) || (is_planted && x.id != m.self && !m.is_linked(x.id)))
       continue;
     auto t = m.times.find(x.id);
     if (auto p = m.peers.find(x.id); t == m.times.end() || (p != m.peers.end() && p->second.epoch < epoch_min))
@@ -128,7 +128,7 @@ void collection_planner::plan(const sync_mirror& m, const own_vnode& v, const st
   }
   // The clock remembers which siblings were deleted, so their tombstones wait for nobody.
   if (v.facts.has_due_entries && v.complete() && m.bucket_of(v.id).conflict != conflict_rule::lww &&
-      absent_members(m) > absence::fenced)
+      absent_members(m) > absence::expelled)
     out.settles.push_back({v.id, {}, horizon_.latest, false});
   auto holders = split_holders(m, v.id);
   auto stable = v.complete() ? m.common_to(holders.awaited, v) : std::nullopt;

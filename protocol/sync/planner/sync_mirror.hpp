@@ -59,7 +59,7 @@ struct sync_mirror {
 
   // Members.
   bool is_linked(node_id peer) const;
-  bool is_fenced(node_id node) const { return ring->is_fenced(node) && !is_linked(node); }
+  bool is_expelled(node_id node) const { return ring->is_expelled(node) && !is_linked(node); }
   /// True if the node will never return. It is not waited for, even if it has the only copy of a write.
   bool is_gone(node_id node) const;
   /// True if the peer has collected a report after number `since` was asked, and knew `epoch` then. Any other report

@@ -69,10 +69,10 @@ void sync_planner::on_ring(ring_ptr ring) {
   forget_departed();
 }
 
-/// A removed or fenced member that is no longer linked will never report again, so its writes are not waited for.
+/// A removed or expelled member that is no longer linked will never report again, so its writes are not waited for.
 void sync_planner::forget_departed() {
   for (auto p = m_.peers.begin(); p != m_.peers.end();) {
-    if (p->second.linked || (m_.ring->find(p->first) != nullptr && !m_.is_fenced(p->first))) {
+    if (p->second.linked || (m_.ring->find(p->first) != nullptr && !m_.is_expelled(p->first))) {
       ++p;
       continue;
     }
@@ -260,7 +260,7 @@ sync_news sync_planner::take_news(node_id peer) {
 settled_writes sync_planner::settled() const {
   auto result = settled_here();
   for (const auto& x : m_.ring->members) {
-    if (x.id == m_.self || m_.is_fenced(x.id))
+    if (x.id == m_.self || m_.is_expelled(x.id))
       continue;
     auto found = m_.peers.find(x.id);
     auto told = found != m_.peers.end() ? found->second.settled : settled_writes{};

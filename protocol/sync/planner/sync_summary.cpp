@@ -118,7 +118,7 @@ absence absent_members(const sync_mirror& m) {
   auto worst = absence::none;
   for (const auto& x : m.ring->members)
     if (x.id != m.self && !m.is_linked(x.id))
-      worst = std::max(worst, x.fenced != 0                                 ? absence::fenced
+      worst = std::max(worst, x.expelled != 0                               ? absence::expelled
                               : x.state == member_state::gone && !is_paused ? absence::being_removed
                                                                             : absence::indefinite);
   return worst;

@@ -57,7 +57,7 @@ std::vector<ring> rings_of_each_format() {
   next();
   first.zones = {2, true, false};
   first.primary_zone = "p";
-  x.members[1].fenced = 18;
+  x.members[1].expelled = 18;
   x.last_vacating = 19;
   next();
   auto& target = x.hidden.emplace_back();

@@ -1,4 +1,4 @@
-#include "protocol/topology/fencing.hpp"
+#include "protocol/topology/expulsion.hpp"
 
 #include "base/text.hpp"
 #include "protocol/topology/topology_epoch.hpp"
@@ -8,15 +8,17 @@
 
 namespace crema::protocol {
 
-std::optional<topology_step> plan_fencing(const ring& now, const std::function<bool(node_id)>& is_reachable) {
-  auto is_due = [&](const member& m) { return m.state == member_state::gone && m.fenced == 0 && !is_reachable(m.id); };
+std::optional<topology_step> plan_expulsion(const ring& now, const std::function<bool(node_id)>& is_reachable) {
+  auto is_due = [&](const member& m) {
+    return m.state == member_state::gone && m.expelled == 0 && !is_reachable(m.id);
+  };
   if (!now.joint() || (now.job && now.job->paused) || std::none_of(now.members.begin(), now.members.end(), is_due))
     return std::nullopt;
   auto after = now;
   std::vector<std::string> names;
   for (auto& m : after.members)
     if (is_due(m)) {
-      m.fenced = now.epoch + 1;
+      m.expelled = now.epoch + 1;
       names.push_back(m.name);
     }
   return topology_step{as_next_epoch(now, std::move(after)),
@@ -24,9 +26,9 @@ std::optional<topology_step> plan_fencing(const ring& now, const std::function<b
                            " is final, because a full disk needs the space of tombstones"};
 }
 
-bool keeps_fences(const ring& now, const ring& next) {
+bool keeps_expulsions(const ring& now, const ring& next) {
   return std::all_of(next.members.begin(), next.members.end(), [&now](const member& m) {
-    return !now.is_fenced(m.id) || (m.fenced != 0 && m.state == member_state::gone);
+    return !now.is_expelled(m.id) || (m.expelled != 0 && m.state == member_state::gone);
   });
 }
 

@@ -1,4 +1,4 @@
-#include "protocol/topology/fencing.hpp"
+#include "protocol/topology/expulsion.hpp"
 
 #include "protocol/message_version.hpp"
 #include "protocol/ring/ring_encoding.hpp"
@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::fencing_test {
+namespace crema::protocol::expulsion_test {
 namespace {
 
 constexpr node_id dead{3};
@@ -23,29 +23,29 @@ ring removal() {
 }
 
 bool is_alive(node_id node) { return node != dead; }
-ring fenced(const ring& now) { return plan_fencing(now, is_alive).value_or(topology_step{now, ""}).next; }
+ring expelled(const ring& now) { return plan_expulsion(now, is_alive).value_or(topology_step{now, ""}).next; }
 
-TEST(Fencing, MakesARemovalFinal) {
+TEST(Expulsion, MakesARemovalFinal) {
   EXPECT_EQ(allowed(cancel_change(removal())).find(dead)->state, member_state::full);
-  auto now = fenced(removal());
+  auto now = expelled(removal());
   EXPECT_NE(why_refused(cancel_change(now)).find("the removal of n3 is final"), std::string::npos);
   EXPECT_TRUE(decode_ring(encode_ring(now)) == now);
   EXPECT_FALSE(now.is_readable_by(first_with_sites - 1));
-  EXPECT_TRUE(allowed(plan_topology(now, {join_node{node_named(4)}}, {})).after.is_fenced(dead));
+  EXPECT_TRUE(allowed(plan_topology(now, {join_node{node_named(4)}}, {})).after.is_expelled(dead));
   EXPECT_EQ(allowed(settle_change(allowed(complete_change(now)))).find(dead), nullptr);
 }
 
-TEST(Fencing, SparesAReachableMemberAndAPausedRemoval) {
-  EXPECT_FALSE(plan_fencing(removal(), [](node_id) { return true; }));
-  EXPECT_FALSE(plan_fencing(allowed(pause_change(removal(), true)), is_alive));
-  EXPECT_FALSE(plan_fencing(fenced(removal()), is_alive));
+TEST(Expulsion, SparesAReachableMemberAndAPausedRemoval) {
+  EXPECT_FALSE(plan_expulsion(removal(), [](node_id) { return true; }));
+  EXPECT_FALSE(plan_expulsion(allowed(pause_change(removal(), true)), is_alive));
+  EXPECT_FALSE(plan_expulsion(expelled(removal()), is_alive));
 }
 
-TEST(Fencing, OutlastsAForcedEpoch) {
+TEST(Expulsion, OutlastsAForcedEpoch) {
   force_given given;
   given.reachable = given.voting = {node_id{0}};
   given.number = [](const ring&) { return uint64_t{1000}; };
-  EXPECT_EQ(allowed(plan_force(fenced(removal()), {"n1", "n2"}, given)).after.find(dead), nullptr);
+  EXPECT_EQ(allowed(plan_force(expelled(removal()), {"n1", "n2"}, given)).after.find(dead), nullptr);
 }
 
 /// Node 0 plans. It owns the vnode with node 1 and the dead member, and node 2 is an unfilled next owner.
@@ -85,15 +85,15 @@ struct collector {
   }
 };
 
-TEST(Fencing, ReleasesTombstonesOnlyWhenAllMembersKnowIt) {
-  auto now = fenced(removal());
+TEST(Expulsion, ReleasesTombstonesOnlyWhenAllMembersKnowIt) {
+  auto now = expelled(removal());
   EXPECT_FALSE(collector{removal()}.collects(now.epoch));
   EXPECT_FALSE(collector{now}.collects(now.epoch - 1));
   EXPECT_TRUE(collector{now}.collects(now.epoch));
 }
 
-TEST(Fencing, KeepsTombstonesForANextOwnerWhoseCopyMayBeWhole) {
-  auto now = fenced(removal());
+TEST(Expulsion, KeepsTombstonesForANextOwnerWhoseCopyMayBeWhole) {
+  auto now = expelled(removal());
   collector x{now};
   EXPECT_FALSE(x.collects(now.epoch, false));
   x.planner.set_peer(collector::next, {collector::id, vnode_role::owner, vnode_state::catching_up, {}});
@@ -101,4 +101,4 @@ TEST(Fencing, KeepsTombstonesForANextOwnerWhoseCopyMayBeWhole) {
 }
 
 } // namespace
-} // namespace crema::protocol::fencing_test
+} // namespace crema::protocol::expulsion_test
