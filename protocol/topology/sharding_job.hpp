@@ -9,7 +9,7 @@
 //   * Exactly one bucket serves the db in each epoch.
 //   * A target is filled within one term of the source's primary. Any epoch that ends this term drops the target, so
 //   the
-//     primary needs no stored state for its copy or its fence.
+//     primary needs no stored state for its copy or its freeze.
 #pragma once
 
 #include "protocol/ring/ring.hpp"
@@ -22,7 +22,7 @@ namespace crema::protocol {
 /// The next epoch that the primary of a source asks for.
 struct sharding_step {
   enum class kind : uint8_t {
-    switch_over, ///< The target has everything, and the source is fenced.
+    switch_over, ///< The target has everything, and the source is frozen.
     restart,     ///< The copy cannot go on, but a new one may succeed.
     fail,        ///< A restart, after which the job waits for an operator.
     drop_source, ///< Nobody can ask the retired source for a reply any more.
@@ -36,7 +36,7 @@ struct sharding_step {
 void begin_sharding(ring& after, bucket_id source, uint32_t shards);
 
 /// The epoch after `now`. The step must have been asked for under `now`: in any later epoch the primary may have lifted
-/// its fence.
+/// its freeze.
 std::optional<ring> take_sharding_step(const ring& now, const sharding_step& step);
 
 /// Part of every new epoch. Restarts a job whose copy cannot be trusted any more, drops the hidden buckets that have no

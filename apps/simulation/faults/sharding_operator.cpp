@@ -85,7 +85,7 @@ private:
     s_.after_unless_over(std::chrono::milliseconds{s_.random.below(200)}, [this] { act(); });
   }
 
-  /// Drawn limits can make requests fail, or fences and batches too small to be quick.
+  /// Drawn limits can make requests fail, or freezes and batches too small to be quick.
   void probe() {
     if (protocol::simulated_limits.seed != 0 || s_.w.cluster().vacate_after.count() != 0)
       return;

@@ -53,7 +53,7 @@ public:
 
   /// Null unless this node leads the source of a sharding job. Valid until the next on_ring().
   copy_source* sharding() const { return primary_ ? copy_source_.get() : nullptr; }
-  /// Lets that job go on, and makes the primary obey its fence. Call it after each event of the job.
+  /// Lets that job go on, and makes the primary obey its freeze. Call it after each event of the job.
   void follow_sharding(lease_instant now);
 
   /// Puts the primary's open entry into the store. @returns false if there is none.
@@ -124,7 +124,7 @@ private:
   bool wants_disk_ = false, syncs_ = false, has_due_entries_ = false;
   owed_answer owed_, owed_at_disk_; // A backup's newest answer to its primary. It leaves when what it says is on disk.
   std::unique_ptr<primary_checks> checks_;   // Exists together with `primary_`.
-  std::unique_ptr<copy_source> copy_source_; // Its fence has to outlive `primary_`, which can end within a term.
+  std::unique_ptr<copy_source> copy_source_; // Its freeze has to outlive `primary_`, which can end within a term.
   backup_audit audit_;
   bool is_endorsed_ = false; // The primary of this term is damaged, and has found this replica sound.
 };

@@ -265,7 +265,7 @@ void execution::note_key(const std::string& key, bool writes) {
   writes ? all_.locks.check_write(key) : all_.locks.check_read(key);
 }
 
-bool execution::is_frozen(const std::string& key) const {
+bool execution::is_kept_by_lock(const std::string& key) const {
   return role_ == role::trial ? all_.locks.is_locked(key) : role_ == role::query && all_.locks.is_own(key);
 }
 
@@ -278,7 +278,7 @@ void execution::note_deadlines(const entry& x) {
 /// next primary, whose clock may be behind.
 void execution::expire(const std::string& key, std::optional<entry>& x) {
   auto deadlines = x ? deadlines_of(*x) : commands::key_deadlines{};
-  if (!x || !has_passed(deadlines.changes_at) || is_frozen(key))
+  if (!x || !has_passed(deadlines.changes_at) || is_kept_by_lock(key))
     return;
   if (role_ != role::trial && !planted(bug::locked_key_expires))
     all_.locks.check_write(key);
@@ -301,7 +301,7 @@ bool execution::has_passed(expiry_ms at) {
 
 /// The key is read again, because a listing may meet it once more before its removal is written.
 bool execution::has_expired(const std::string& key, expiry_ms at) {
-  if (!has_passed(at) || is_frozen(key))
+  if (!has_passed(at) || is_kept_by_lock(key))
     return false;
   if (auto old = all_.open.read(key); old && has_passed(deadlines_of(*old).ends_at))
     expire(key, old);

@@ -98,7 +98,7 @@ private:
   void note_key(const std::string& key, bool writes);
   /// Throws crosses_partitions, unless a member runs an older release.
   void leave_partition() const;
-  bool is_frozen(const std::string& key) const;
+  bool is_kept_by_lock(const std::string& key) const;
   bool has_passed(expiry_ms at);
   /// Logs the expiry of the key or of its fields, if any is due. @param x what the key holds, before and after.
   void expire(const std::string& key, std::optional<entry>& x);

@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Beyond this weight of written records, writers get half of the rate at which the target takes them. A fence begins
+/// Beyond this weight of written records, writers get half of the rate at which the target takes them. A freeze begins
 /// only below it, so the weight also bounds the pause.
 constexpr tunable<size_t> short_backlog_max{size_t{2} << 20, 1000, 8000};
 /// The names in the backlogs. Beyond it, as in a long pause or outage, the job begins again.
@@ -22,13 +22,13 @@ constexpr tunable<size_t> backlog_memory_max{size_t{64} << 20, 4000, 40'000, lim
 constexpr tunable<size_t> weight_in_flight_max{size_t{16} << 20, 1, 8000};
 /// A batch is sent again after this time, and writers do not wait for a partition that takes longer.
 constexpr tunable_time answer_patience{milliseconds{400}, 50, 300};
-/// The first fence is lifted after this time. Each further one gets twice as long, as distant sites may need.
-constexpr tunable_time fence_max{milliseconds{400}, 5, 200};
+/// The first freeze is lifted after this time. Each further one gets twice as long, as distant sites may need.
+constexpr tunable_time freeze_max{milliseconds{400}, 5, 200};
 
 } // namespace
 
 copy_source::copy_source(replica_parts& replica, const sharding_order& order, lease_instant now)
-    : replica_(replica), order_(order), feed_(replica, order.shards), shards_(order.shards), fence_time_(fence_max()),
+    : replica_(replica), order_(order), feed_(replica, order.shards), shards_(order.shards), freeze_time_(freeze_max()),
       credited_at_(now) {}
 
 /// The ring may name other primaries for the target, and it voids a proposal of the switch.
@@ -37,7 +37,7 @@ void copy_source::on_ring(const sharding_order& order, lease_instant now) {
     return;
   for (auto& x : shards_)
     x.resend_at = std::min(x.resend_at, now);
-  phase_ = std::min(phase_, phase::fenced);
+  phase_ = std::min(phase_, phase::frozen);
 }
 
 void copy_source::on_entry(const log_entry& entry, page_round& pages) {
@@ -152,7 +152,7 @@ bool copy_source::holds_moves() const {
   return slows_moves_ && holds;
 }
 
-// -- The fence --
+// -- The freeze --
 
 bool copy_source::is_nearly_copied(const facts& primary) const {
   size_t weight = 0;
@@ -178,11 +178,11 @@ bool copy_source::all_have_answered() const {
   return std::all_of(shards_.begin(), shards_.end(), [](const shard_state& x) { return x.answered >= x.awaited; });
 }
 
-void copy_source::lift_fence(lease_instant now) {
+void copy_source::lift_freeze(lease_instant now) {
   constexpr milliseconds longest{3200};
-  fence_time_ = std::min(2 * fence_time_, longest);
+  freeze_time_ = std::min(2 * freeze_time_, longest);
   phase_ = phase::copying;
-  phase_ends_ = now + 2 * fence_time_;
+  phase_ends_ = now + 2 * freeze_time_;
 }
 
 void copy_source::advance(const facts& primary, lease_instant now) {
@@ -193,8 +193,8 @@ void copy_source::advance(const facts& primary, lease_instant now) {
     return;
   if (!is_active()) {
     phase_ = phase::copying;
-  } else if (phase_ >= phase::fenced && now >= phase_ends_) {
-    lift_fence(now);
+  } else if (phase_ >= phase::frozen && now >= phase_ends_) {
+    lift_freeze(now);
   } else if (phase_ == phase::copying && now >= phase_ends_ && is_nearly_copied(primary)) {
     // Each partition has to answer first, so that clients are not held for one that is unavailable.
     phase_ = phase::closing;
@@ -202,10 +202,10 @@ void copy_source::advance(const facts& primary, lease_instant now) {
     for (auto& x : shards_)
       x.awaited = x.batches + 1;
   } else if (phase_ == phase::closing && now >= phase_ends_ && is_nearly_copied(primary) && all_have_answered()) {
-    phase_ = phase::fenced;
-    phase_ends_ = now + fence_time_;
+    phase_ = phase::frozen;
+    phase_ends_ = now + freeze_time_;
   }
-  if (phase_ != phase::fenced || !is_copied(primary))
+  if (phase_ != phase::frozen || !is_copied(primary))
     return;
   partition_counts sum;
   for (const auto& x : shards_)

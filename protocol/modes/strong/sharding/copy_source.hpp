@@ -1,7 +1,7 @@
 // The work of the source's primary in a sharding job (docs/internals/sharding.md). It sends the backlogs of its feed,
-// slows writers down if they outrun the copy, and at the end fences the partition and asks for the switch.
+// slows writers down if they outrun the copy, and at the end freezes the partition and asks for the switch.
 //
-//   copying ──▶ closing ──▶ fenced ──▶ switching
+//   copying ──▶ closing ──▶ frozen ──▶ switching
 //      ▲        no read     no requests    │
 //      │        permits        │ too long  │ too long, and another epoch has voided the proposal
 //      └───────────────────────┴───────────┘
@@ -44,19 +44,19 @@ public:
   void step(bool has_garbage, lease_instant now, const send_fn& send);
 
   bool withholds_permits() const { return phase_ != phase::copying; }
-  bool holds_requests() const { return phase_ >= phase::fenced || slows_writers_; }
+  bool holds_requests() const { return phase_ >= phase::frozen || slows_writers_; }
   /// True while a request that renames a collection has to wait. Otherwise renames could undo the copy for ever.
   bool holds_moves() const;
   /// The epoch that the job waits for, if any.
   std::optional<sharding_step> wanted_step() const;
 
 private:
-  enum class phase : uint8_t { copying, closing, fenced, switching };
+  enum class phase : uint8_t { copying, closing, frozen, switching };
 
   struct shard_state {
     std::optional<copy_backlog::taken> in_flight;
     uint64_t batches = 0, answered = 0; // The numbers of the last batch that was built, and that was committed.
-    uint64_t awaited = 0;               // The fence waits for this batch, which is sent even if it is empty.
+    uint64_t awaited = 0;               // The freeze waits for this batch, which is sent even if it is empty.
     lease_instant first_sent{}, resend_at{};
     partition_counts counts;
   };
@@ -69,7 +69,7 @@ private:
   bool is_nearly_copied(const facts& primary) const;
   bool is_copied(const facts& primary) const;
   bool all_have_answered() const;
-  void lift_fence(lease_instant now);
+  void lift_freeze(lease_instant now);
   void give_up(sharding_step::kind how, std::string why);
 
   replica_parts& replica_;
@@ -78,8 +78,8 @@ private:
   std::vector<shard_state> shards_;
   size_t next_shard_ = 0, weight_in_flight_ = 0;
   phase phase_ = phase::copying;
-  lease_instant phase_ends_{}; // The earliest end of copying and closing, and the latest of the fence.
-  std::chrono::milliseconds fence_time_;
+  lease_instant phase_ends_{}; // The earliest end of copying and closing, and the latest of the freeze.
+  std::chrono::milliseconds freeze_time_;
   std::optional<sharding_step> given_up_;
   int64_t copy_credit_ = 0;  // The bytes that the scan and whole trees may read now.
   int64_t write_credit_ = 0; // The weight that clients may add while the backlog is long.

@@ -201,7 +201,7 @@ TEST(CopySource, EndsAlthoughALargeCollectionIsRenamedWithoutPause) {
   }
   EXPECT_TRUE(x.wants(step_kind::switch_over));
   EXPECT_GT(renames, 2);
-  EXPECT_LT(held, 10) << "other requests wait only for the fence";
+  EXPECT_LT(held, 10) << "other requests wait only for the freeze";
   x.expect_same_content();
 }
 
@@ -234,7 +234,7 @@ TEST(CopySource, HoldsNobodyForAPartitionThatDoesNotAnswer) {
   }
 }
 
-TEST(CopySource, OnlyAnotherEpochLiftsTheFenceOfAProposedSwitch) {
+TEST(CopySource, OnlyAnotherEpochLiftsTheFreezeOfAProposedSwitch) {
   sharding x;
   x.source.run({"set", "a", "1"});
   x.publish();
