@@ -135,12 +135,12 @@ private:
 
   // -- Owners that sync ----------------------------------------------------------------------------------------------
 
-  /// Slow owners are asked after the others, then those that were incomplete at their last answer. For a local quorum,
+  /// Stragglers are asked after the others, then those that were incomplete at their last answer. For a local quorum,
   /// remote owners come last.
   void choose_owners() {
     const auto& nodes = port_.nodes();
     auto all = nodes.owners_of(query_.what.partition, bucket_);
-    std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes[n].slow; });
+    std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes[n].is_straggler; });
     std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes.incomplete(vnode(), n); });
     auto demand = protocol::read_demand({nodes.ring(), bucket_, nodes.self(), all});
     needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : demand.required;

@@ -75,15 +75,15 @@ protocol::monotonic request_peers::compare_paces() {
   auto pace_of = [this](const peer& x) { // A distant peer gets few reads, so its heartbeats know better.
     return std::max(x.half.value(), distances_.round_trip(static_cast<node_id>(&x - peers_.data())));
   };
-  // This node needs no network: beside it all others would seem slow.
+  // This node needs no network: beside it all others would seem to be stragglers.
   auto best = protocol::monotonic::max();
   for (const auto& x : peers_)
     if (&x != &peers_[to_index(env_->self)] && x.usable && x.half.value().count() > 0)
       best = std::min(best, pace_of(x));
   protocol::monotonic longest{};
   for (auto& x : peers_) {
-    x.slow = x.is_late || (pace_of(x) / slower_times > best && pace_of(x) - slower_by > best);
-    if (x.usable && !x.slow)
+    x.is_straggler = x.is_late || (pace_of(x) / slower_times > best && pace_of(x) - slower_by > best);
+    if (x.usable && !x.is_straggler)
       longest = std::max(longest, x.most.value());
   }
   return longest;
@@ -96,7 +96,7 @@ std::vector<node_id> request_peers::owners_of(partition_id partition, protocol::
     return std::tuple{x.relayed,
                       x.drained,
                       x.is_late,
-                      x.slow,
+                      x.is_straggler,
                       node != env_->self,
                       distances_.rank(node),
                       turn_ > 0 ? (to_index(node) + turn_) % ring_->members.size() : 0};

@@ -39,7 +39,7 @@ public:
     bool drained = false;
     bool is_late = false;                       ///< The gossiper finds it slow, or it says that it is unfit.
     bool relayed = false;                       ///< Usable only through another peer.
-    bool slow = false;                          ///< Much slower than others lately.
+    bool is_straggler = false;                  ///< `is_late`, or much slower at reads than other peers lately.
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.
     std::optional<protocol::monotonic> heard;   ///< Its last answer.
     protocol::delta_window spare_deltas;
@@ -58,7 +58,7 @@ public:
   /// A member that is known to speak older messages only; nothing: there is none.
   std::optional<node_id> older_than(uint16_t version) const;
   void on_drain(node_id node, bool drained) { at(node).drained = drained; }
-  void on_pace(node_id node, bool is_slow) { at(node).slow = at(node).is_late = is_slow; }
+  void on_pace(node_id node, bool is_slow) { at(node).is_straggler = at(node).is_late = is_slow; }
   void on_route(node_id node, bool relayed) { at(node).relayed = relayed; }
   void on_round_trip(node_id node, protocol::monotonic took) { distances_.set_round_trip(node, took); }
   /// @returns new members that have not come in time.
@@ -81,12 +81,12 @@ public:
     x.half.add(took);
     x.most.add(took);
   }
-  /// Finds out who is slow, by all answers so far. @returns how long the others usually take at most; 0: not known yet.
+  /// Marks the stragglers, by all answers so far. @returns how long the others usually take at most; 0: not known yet.
   protocol::monotonic compare_paces();
   /// From now on other nodes come first. Who asks for much at a time asks few of them, in few messages.
   void next_turn() { ++turn_; }
-  /// The owners of a partition in the order in which to ask them: the nearest first, but slow, drained and relayed ones
-  /// last.
+  /// The owners of a partition in the order in which to ask them: the nearest first, but stragglers, drained and
+  /// relayed ones last.
   std::vector<node_id> owners_of(partition_id partition, protocol::copies n) const;
   /// `n` owners in the order of the ring, then the fallbacks of this zone, then the others.
   const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n);

@@ -95,8 +95,8 @@ void read_phase::hedge(bool soon) {
   ++counts_.hedged;
   hedged_ = true;
   auto is_last_chance = 4 * (context().now - op_.replicas.asked_at()) >= 3 * context().env->config.read_timeout;
-  auto is_slow = [&](node_id x) { return is_last_chance || context().peers[x].is_late; };
-  if (get_->replace_slow_owners(is_slow, *this) && !is_last_chance)
+  auto is_straggler = [&](node_id x) { return is_last_chance || context().peers[x].is_late; };
+  if (get_->replace_stragglers(is_straggler, *this) && !is_last_chance)
     context().hedge_later(op_, context().now, false);
   get_->hedge(*this);
   if (!get_->replied() && get_->has_owner_to_ask()) // The owner that was just asked may be silent as well.

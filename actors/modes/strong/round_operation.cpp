@@ -65,7 +65,7 @@ node_id round_operation::nearest_backup(const protocol::strong::partition_roles&
   const auto& peers = context_.peers;
   if (peers.distances().is_remote(roles.primary) && roles.in_sync.count(peers.self()) == 0)
     for (auto node : roles.in_sync)
-      if (!peers.distances().is_remote(node) && !peers[node].slow && !peers[node].drained && takes_rounds(node))
+      if (!peers.distances().is_remote(node) && !peers[node].is_straggler && !peers[node].drained && takes_rounds(node))
         return node;
   return peers.self();
 }

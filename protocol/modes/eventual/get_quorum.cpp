@@ -155,7 +155,7 @@ void get_quorum::hedge(get_outbox& out) {
     ask(*x, asked::object, out);
   else if (std::none_of(nodes_.begin(), nodes_.end(), [](const node& o) { return o.has_object; }) &&
            std::count_if(nodes_.begin(), nodes_.end(), [](const node& o) { return o.usable(); }) > required_) {
-    // All were asked, and who was to give the object may be the slow one.
+    // All were asked, and who was to give the object may be the straggler.
     auto i = std::find_if(nodes_.begin(), nodes_.end(),
                           [](const node& o) { return o.usable() && o.wanted == asked::digest; });
     if (i != nodes_.end())
@@ -164,12 +164,12 @@ void get_quorum::hedge(get_outbox& out) {
   advance(out);
 }
 
-bool get_quorum::replace_slow_owners(const std::function<bool(node_id)>& is_slow, get_outbox& out) {
+bool get_quorum::replace_stragglers(const std::function<bool(node_id)>& is_straggler, get_outbox& out) {
   auto owners = static_cast<size_t>(std::count_if(nodes_.begin(), nodes_.end(), std::mem_fn(&node::owner)));
   if (owners == 1 || required_ < owners || required_owners_ > 0)
     return false;
   for (size_t i = 0; i < owners && !replied_ && answered() > 0; ++i)
-    if (nodes_[i].pending() && is_slow(nodes_[i].id)) {
+    if (nodes_[i].pending() && is_straggler(nodes_[i].id)) {
       if (!take_fallback(out))
         return false;
       failed(nodes_[i].id, errc::timeout, out);

@@ -1,6 +1,6 @@
 // Decides what one coordinated read returns (Dynamo §4.5): the object from the nearest owner, digests from R-1 others.
 // If all agree, that is the answer; if not, the full objects are fetched, joined and answered, and the owners that
-// lacked something are repaired. A slow owner is replaced by another before the deadline (hedging), and answers that
+// lacked something are repaired. A straggler is replaced by another before the deadline (hedging), and answers that
 // come after the reply are used for repair. An owner that cannot be had is replaced by the next fallback (sloppy
 // quorum, Dynamo §4.6): it is asked when there are not enough owners, counts for R but not for PR, and may hold what an
 // owner is to be repaired with; it is never repaired itself.
@@ -88,8 +88,8 @@ public:
   /// owners are enough, even if another one has a digest that differs and its object is still to come.
   void hedge(get_outbox& out);
   /// A read that needs N answers has no owner left to hedge with. Once some node has answered, fallbacks replace the
-  /// silent owners that are slow. @returns true if a later call may replace another one.
-  bool replace_slow_owners(const std::function<bool(node_id)>& is_slow, get_outbox& out);
+  /// silent owners that are stragglers. @returns true if a later call may replace another one.
+  bool replace_stragglers(const std::function<bool(node_id)>& is_straggler, get_outbox& out);
   /// A repair in the foreground has ended: `stale` holds what `source` had, or it failed, and `stale` does not count
   /// any more.
   void repaired(node_id stale, node_id source, bool done, get_outbox& out);

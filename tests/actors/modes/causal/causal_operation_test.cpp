@@ -272,7 +272,7 @@ TEST_F(CausalOperation, WritesWithWhatTheSessionHasSeen) {
   EXPECT_TRUE(known.empty());
 }
 
-TEST_F(CausalOperation, DoesNotWaitForSlowOwnersForLong) {
+TEST_F(CausalOperation, DoesNotWaitForStragglersForLong) {
   ask(client_request::kind::put);
   given(0);
   written(1);

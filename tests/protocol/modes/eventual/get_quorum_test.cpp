@@ -371,31 +371,31 @@ TEST(GetQuorum, HedgesWithOneMoreOwnerPerCall) {
   EXPECT_EQ(out.take(), words{});
 }
 
-TEST(GetQuorum, ReplacesASlowOwnerOnceAnotherHasAnswered) {
-  auto is_slow = [](node_id x) { return x == a; };
+TEST(GetQuorum, ReplacesAStragglerOnceAnotherHasAnswered) {
+  auto is_straggler = [](node_id x) { return x == a; };
   recorder out;
   out.fallbacks = {f, g};
   get_quorum get(conflict_rule::lww, {a, b}, {true, true}, 2);
   get.start(out);
   out.take();
-  EXPECT_TRUE(get.replace_slow_owners(is_slow, out));
+  EXPECT_TRUE(get.replace_stragglers(is_straggler, out));
   get.digest_received(b, 0, out);
-  EXPECT_TRUE(get.replace_slow_owners([](node_id) { return false; }, out));
+  EXPECT_TRUE(get.replace_stragglers([](node_id) { return false; }, out));
   EXPECT_EQ(out.take(), words{});
-  get.replace_slow_owners(is_slow, out);
+  get.replace_stragglers(is_straggler, out);
   get.object_received(f, "", 0, out);
   EXPECT_EQ(out.take(), (words{"get 4", "object"}));
   EXPECT_EQ(get.answering_owner(), b);
 }
 
-TEST(GetQuorum, WaitsForASlowOwnerWithoutAFallbackOrWithPR) {
+TEST(GetQuorum, WaitsForAStragglerWithoutAFallbackOrWithPR) {
   for (uint32_t pr : {0U, 2U}) {
     recorder out;
     out.fallbacks.assign(pr, f);
     get_quorum get(conflict_rule::lww, {a, b}, {true, true}, 2, pr);
     get.start(out);
     get.digest_received(b, 0, out);
-    EXPECT_FALSE(get.replace_slow_owners([](node_id) { return true; }, out));
+    EXPECT_FALSE(get.replace_stragglers([](node_id) { return true; }, out));
     get.object_received(a, "", 0, out);
     EXPECT_EQ(out.take(), (words{"get 1", "digest 2", "object"}));
   }
