@@ -27,7 +27,7 @@ std::set<node_id> lease_keeper::peers_to_ask() const {
   for (const auto& [node, x] : callers_)
     if (x.epoch > ring_->epoch) // Its ring may make it a partner, which needs signs of life until this node has it too.
       peers.insert(node);
-  if (disk_is_slow_) // The status of every member names a slow disk.
+  if (disk_limps_) // The status of every member names a limping disk.
     for (const auto& m : ring_->members)
       peers.insert(m.id);
   peers.erase(env_->self);
@@ -102,11 +102,12 @@ bool lease_keeper::on_time() {
   if (!std::exchange(disk_hangs_, hangs) && hangs)
     env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
   auto disk = env_->shared->leases.sync_times_of(env_->self);
-  if (auto slow = disk.held.count() > 0; std::exchange(disk_is_slow_, slow) != slow)
-    slow ? env_->log->warn("the disk takes {} ms for a sync: strong buckets go on without this node where other owners "
-                           "are much quicker",
-                           disk.held / std::chrono::milliseconds{1})
-         : env_->log->info("the disk is quick again");
+  if (auto limps = disk.held.count() > 0; std::exchange(disk_limps_, limps) != limps)
+    limps
+        ? env_->log->warn("the disk takes {} ms for a sync: strong buckets go on without this node where other owners "
+                          "are much quicker",
+                          disk.held / std::chrono::milliseconds{1})
+        : env_->log->info("the disk is quick again");
   if (!takes_part()) {
     listened_to_.clear();
     return runs_;

@@ -44,7 +44,7 @@ private:
   env_ptr env_;
   port out_;
   protocol::ring_ptr ring_;
-  bool runs_ = false, disk_hangs_ = false, disk_is_slow_ = false, steps_aside_ = false;
+  bool runs_ = false, disk_hangs_ = false, disk_limps_ = false, steps_aside_ = false;
   protocol::lease_partners partners_;
   std::set<node_id> listened_to_; // The partners whose silence is being counted.
   std::set<node_id> older_peers_; // Their releases vote against every member that sends no requests.

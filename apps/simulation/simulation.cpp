@@ -313,7 +313,7 @@ private:
 
   /// Damages some keys, and checks that a scrub compares all owners and repairs them.
   void repair_damage() {
-    // An owner whose disk was slow stays out of sync until its probation ends.
+    // An owner whose disk limped stays out of sync until its probation ends.
     auto until = world_.now() + 2 * protocol::disk_pace::probation_max();
     while (!all_owners_are_in_sync() && world_.now() < until)
       if (!advance(seconds{1}))

@@ -22,15 +22,15 @@ void disk_pace::on_sync(lease_instant began, lease_instant ended) {
 
 void disk_pace::judge(lease_instant now) {
   auto on_probation = held_.count() > 0;
-  if (recent_ >= sync_times::slow_from && !on_probation) {
-    auto relapse = now < last_slow_ + probation_ + probation_max();
+  if (recent_ >= sync_times::limping_from && !on_probation) {
+    auto relapse = now < last_limped_ + probation_ + probation_max();
     probation_ = relapse ? std::clamp<std::chrono::nanoseconds>(2 * probation_, probation_min(), probation_max())
                          : probation_min();
   }
-  if (recent_ >= sync_times::slow_from / (on_probation ? 2 : 1)) {
+  if (recent_ >= sync_times::limping_from / (on_probation ? 2 : 1)) {
     held_ = std::max(held_, recent_);
-    last_slow_ = now;
-  } else if (now >= last_slow_ + probation_) {
+    last_limped_ = now;
+  } else if (now >= last_limped_ + probation_) {
     held_ = {};
   }
 }

@@ -1,5 +1,5 @@
 // How long this node's disk takes for a sync. Nodes tell each other, so that a primary can go on without an owner whose
-// disk is much slower than the others (docs/internals/strong.md, "Slow disks").
+// disk is much slower than the others (docs/internals/strong.md, "Limping disks").
 #pragma once
 
 #include "base/lease_clock.hpp"
@@ -12,17 +12,17 @@ namespace crema::protocol {
 
 struct sync_times {
   using duration = std::chrono::nanoseconds;
-  /// A disk that is quicker than this is never slow, whatever the others take.
-  static constexpr std::chrono::milliseconds slow_from{100};
+  /// A disk that is quicker than this never counts as limping, whatever the others take.
+  static constexpr std::chrono::milliseconds limping_from{100};
 
   duration recent{}; ///< What a sync has taken throughout the last seconds. 0: not known.
-  duration held{};   ///< What it took when the disk was last slow, until it has been quick for long enough. Else 0.
+  duration held{};   ///< What it took when the disk last limped, until it has been quick for long enough. Else 0.
 };
 
 class disk_pace {
 public:
   static constexpr std::chrono::seconds window{1};
-  /// A slow disk has to be quick for the first time. Each relapse doubles that, up to the second.
+  /// A limping disk has to stay quick for `probation_min`. Each relapse doubles that, up to `probation_max`.
   static constexpr tunable_time probation_min{std::chrono::seconds{20}, 1000, 10000};
   static constexpr tunable_time probation_max{std::chrono::seconds{640}, 20000, 40000};
 
@@ -39,7 +39,7 @@ private:
   double seconds_ = 0, squares_ = 0;
   std::array<std::chrono::nanoseconds, 3> windows_{}; // The last ones. A single long sync is in one of them only.
   std::chrono::nanoseconds recent_{}, held_{};
-  lease_instant last_slow_{}, last_probe_{};
+  lease_instant last_limped_{}, last_probe_{};
   std::chrono::nanoseconds probation_{};
 };
 

@@ -24,7 +24,7 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
 }
 
 /// Only writes that wait for a sync are slowed down. A change of members ends only when all owners are in sync.
-bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
+bool drops_limping_disks(const protocol::ring& ring, vnode_id id) {
   return ring.find_bucket(id.bucket)->durability == durability::fsync && !ring.joint();
 }
 
@@ -166,7 +166,7 @@ void strong_rules::on_ring() {
                             owners.front(),
                             is_new && roles.in_sync.size() == 1,
                             protocol::min_in_sync(ring, id),
-                            drops_slow_disks(ring, id),
+                            drops_limping_disks(ring, id),
                             bucket.stage,
                             sharding_.order_for(id.bucket)},
                            now);

@@ -32,8 +32,8 @@ struct partition_place {
   node_id preferred{};       ///< The first owner, which leads unless there is a better choice.
   /// All other in-sync owners were given up, so this node's copy is all there is.
   bool alone = false;
-  size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.
-  bool drops_slow_disks = false; ///< See slow_owners.hpp.
+  size_t min_in_sync = 1;           ///< With fewer owners in sync no write is run or acknowledged.
+  bool drops_limping_disks = false; ///< See limping_owners.hpp.
   bucket_stage stage = bucket_stage::serving;
   std::optional<sharding_order> sharding{};
 };

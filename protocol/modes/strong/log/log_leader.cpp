@@ -1,6 +1,6 @@
 #include "protocol/modes/strong/log/log_leader.hpp"
 
-#include "protocol/modes/strong/log/slow_owners.hpp"
+#include "protocol/modes/strong/log/limping_owners.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -259,10 +259,10 @@ bool log_leader::needs_an_epoch(lease_instant now) const {
 std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, bool leaves, lease_instant now,
                                                           size_t keep) {
   auto full = full_disks(now);
-  slow_owners slow{leases_, full.with_room(), keep, now};
-  auto is_to_be_dropped = [&](node_id node) { return slow.is_to_be_dropped(node) || full.is_left_out(node); };
+  limping_owners limping{leases_, full.with_room(), keep, now};
+  auto is_to_be_dropped = [&](node_id node) { return limping.is_to_be_dropped(node) || full.is_left_out(node); };
   auto is_fit = [&](node_id node) {
-    return has_fit_link(node, now) && !slow.stays_out(node) && !full.is_left_out(node);
+    return has_fit_link(node, now) && !limping.stays_out(node) && !full.is_left_out(node);
   };
   auto up_to_date = [&](node_id node) { return has_all(node) && is_fit(node); };
   for (auto& [node, x] : followers_)

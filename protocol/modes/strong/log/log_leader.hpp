@@ -97,7 +97,7 @@ public:
   std::chrono::milliseconds permit_time() const { return leases_.lease() * 2 / 5; }
 
   /// The roles to propose for the next ring, if any. @param preferred the primary of a healthy partition.
-  /// @param leaves this node is about to stop. @param keep see slow_owners.
+  /// @param leaves this node is about to stop. @param keep see limping_owners.
   std::optional<partition_roles> proposed_roles(node_id preferred, bool leaves, lease_instant now,
                                                 size_t keep = SIZE_MAX);
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.

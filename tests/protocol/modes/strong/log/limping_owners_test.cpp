@@ -1,10 +1,10 @@
-#include "protocol/modes/strong/log/slow_owners.hpp"
+#include "protocol/modes/strong/log/limping_owners.hpp"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-namespace crema::protocol::strong::slow_owners_test {
+namespace crema::protocol::strong::limping_owners_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -15,13 +15,13 @@ struct disks final : lease_view {
   bool has_lapsed(node_id /*node*/, lease_instant /*since*/, lease_instant /*now*/) const override { return false; }
   bool is_free_of(node_id /*node*/, uint64_t /*epoch*/, lease_instant /*now*/) const override { return true; }
   sync_times sync_times_of(node_id node) const override { return times.at(node); }
-  slow_owners judge(const std::set<node_id>& in_sync, size_t keep = 2) const { return {*this, in_sync, keep, {}}; }
+  limping_owners judge(const std::set<node_id>& in_sync, size_t keep = 2) const { return {*this, in_sync, keep, {}}; }
 
   std::map<node_id, sync_times> times{{a, {2ms, {}}}, {b, {3ms, {}}}, {c, {300ms, 300ms}}};
   std::set<node_id> silent;
 };
 
-TEST(SlowOwners, AreDroppedOnlyWhileEnoughQuickOnesAreLeft) {
+TEST(LimpingOwners, AreDroppedOnlyWhileEnoughQuickOnesAreLeft) {
   disks x;
   EXPECT_TRUE(x.judge({a, b, c}).is_to_be_dropped(c));
   EXPECT_FALSE(x.judge({a, b, c}).is_to_be_dropped(b));
@@ -31,7 +31,7 @@ TEST(SlowOwners, AreDroppedOnlyWhileEnoughQuickOnesAreLeft) {
   EXPECT_FALSE(x.judge({a, b, c}).is_to_be_dropped(c));
 }
 
-TEST(SlowOwners, AreNotDroppedIfOthersAreSlowTooOrUnknownOrAllAreQuickEnough) {
+TEST(LimpingOwners, AreNotDroppedIfOthersLimpTooOrUnknownOrAllAreQuickEnough) {
   disks x;
   for (auto other : {70ms, 0ms}) {
     x.times[b].recent = other;
@@ -41,7 +41,7 @@ TEST(SlowOwners, AreNotDroppedIfOthersAreSlowTooOrUnknownOrAllAreQuickEnough) {
   EXPECT_FALSE(x.judge({a, b, c}).is_to_be_dropped(c));
 }
 
-TEST(SlowOwners, StayOutOnProbationUnlessTheyAreNeeded) {
+TEST(LimpingOwners, StayOutOnProbationUnlessTheyAreNeeded) {
   disks x;
   x.times[c].recent = 1ms;
   EXPECT_TRUE(x.judge({a, b}).stays_out(c));
@@ -59,7 +59,7 @@ struct DiskPace : testing::Test {
       pace.on_sync(now, now + each);
     return now - began;
   }
-  std::chrono::nanoseconds until_slow(std::chrono::milliseconds each) {
+  std::chrono::nanoseconds until_limping(std::chrono::milliseconds each) {
     return sync_until(each, [this] { return pace.times().held > 0ms; });
   }
   std::chrono::nanoseconds until_quick(std::chrono::milliseconds each) {
@@ -74,27 +74,27 @@ TEST_F(DiskPace, IgnoresOneLongSync) {
   pace.on_sync(now, now + 9s);
   now += 9s;
   EXPECT_EQ(pace.times().recent, 10ms);
-  EXPECT_GE(until_slow(10ms), 1h);
+  EXPECT_GE(until_limping(10ms), 1h);
   EXPECT_FALSE(pace.probe_is_due(now));
 }
 
 TEST_F(DiskPace, DoublesTheProbationAfterARelapse) {
-  EXPECT_LE(until_slow(600ms), 4s);
+  EXPECT_LE(until_limping(600ms), 4s);
   EXPECT_EQ(pace.times().recent, 600ms);
   EXPECT_TRUE(pace.probe_is_due(now));
   EXPECT_FALSE(pace.probe_is_due(now));
   EXPECT_EQ(until_quick(10ms), 20s);
-  until_slow(600ms);
+  until_limping(600ms);
   EXPECT_EQ(until_quick(10ms), 40s);
-  until_slow(10ms); // An hour of health.
-  until_slow(600ms);
+  until_limping(10ms); // An hour of health.
+  until_limping(600ms);
   EXPECT_EQ(until_quick(10ms), 20s);
 }
 
-TEST_F(DiskPace, StaysSlowJustBelowTheThreshold) {
-  until_slow(110ms);
+TEST_F(DiskPace, KeepsLimpingJustBelowTheThreshold) {
+  until_limping(110ms);
   EXPECT_GE(until_quick(90ms), 1h);
 }
 
 } // namespace
-} // namespace crema::protocol::strong::slow_owners_test
+} // namespace crema::protocol::strong::limping_owners_test

@@ -11,10 +11,10 @@
 
 namespace crema::protocol::strong {
 
-class slow_owners {
+class limping_owners {
 public:
-  /// @param keep the number of owners that must stay in sync; more than there are: no owner counts as slow.
-  slow_owners(const lease_view& leases, const std::set<node_id>& in_sync, size_t keep, lease_instant now)
+  /// @param keep the number of owners that must stay in sync; more than there are: no owner counts as limping.
+  limping_owners(const lease_view& leases, const std::set<node_id>& in_sync, size_t keep, lease_instant now)
       : leases_(leases) {
     if (keep > in_sync.size())
       return;
@@ -29,7 +29,7 @@ public:
 
   bool is_to_be_dropped(node_id node) const {
     auto took = time_of(node).recent;
-    return took >= sync_times::slow_from && took > slower_times * yardstick_;
+    return took >= sync_times::limping_from && took > slower_times * yardstick_;
   }
   /// The threshold is half of that for dropping, so that an owner near it does not come and go.
   bool stays_out(node_id node) const { return 2 * time_of(node).held > slower_times * yardstick_; }
