@@ -1,4 +1,4 @@
-// Tells the deltas and objects that need disk space from those that a node with an exhausted disk still takes.
+// Distinguishes deltas and objects that need disk space from those that a node with an exhausted disk still accepts.
 #pragma once
 
 #include "protocol/convergent/object.hpp"

@@ -1,5 +1,5 @@
-// The newest time that was applied to a key, as an upper bound in little memory: keys share slots. A write that is
-// above what its slot holds is the newest of its key for sure, and the register need not be looked up.
+// An upper bound on the newest timestamp of each key, in a fixed table whose slots keys share. A write above its slot's
+// bound is certainly the newest of its key, so the stored value need not be read for a comparison.
 #pragma once
 
 #include "base/types.hpp"
@@ -16,7 +16,7 @@ public:
   /// @param floor everything applied before now has at most this time.
   explicit applied_times(timestamp floor) : slots_(slot_count, floor) {}
 
-  /// Notes a write. @returns whether one of the same key, and not older, may have been noted before.
+  /// Records a write. @returns true if the key may already have a write with the same or a later timestamp.
   bool note(vnode_id vnode, std::string_view key, timestamp time) {
     auto hash = std::hash<std::string_view>{}(key) ^ std::hash<vnode_id>{}(vnode);
     auto& slot = slots_[(hash ^ hash >> 32) % slot_count];
@@ -26,7 +26,7 @@ public:
   }
 
 private:
-  static constexpr size_t slot_count = size_t{1} << 14; // 128 KiB. Those of a few milliseconds should not collide.
+  static constexpr size_t slot_count = size_t{1} << 14; // 128 KiB: the writes of a few milliseconds rarely collide.
   std::vector<timestamp> slots_;
 };
 

@@ -28,7 +28,7 @@ std::optional<dot_clock> decode_context(vnode_id where, std::string_view token, 
   if (!body)
     return std::nullopt;
   byte_reader in(*body);
-  vnode_id made_for{in.be16(), in.be16()}; // Braces: in this order.
+  vnode_id made_for{in.be16(), in.be16()}; // Braces evaluate from left to right.
   if (in.ok() && made_for.bucket != where.bucket)
     return refuse("belongs to another bucket");
   if (in.ok() && made_for.partition != where.partition)

@@ -141,7 +141,7 @@ void dot_clock::entry::subtract(const entry& other) {
 
 namespace {
 
-/// Where the entry of `replica` is or would be.
+/// The position of the entry of `replica`, or the position at which to insert it.
 template <class Entries>
 auto place_of(Entries& entries, replica_id replica) {
   return std::lower_bound(entries.begin(), entries.end(), replica,
@@ -273,7 +273,7 @@ dot_clock dot_clock::gaps() const {
 }
 
 namespace {
-/// Saturates.
+/// Adds the number of dots in `r` to `sum`, which saturates.
 template <class Range>
 void add_length(uint64_t& sum, const Range& r) {
   auto more = r.last - r.first + 1;
@@ -288,7 +288,7 @@ uint64_t count(const std::vector<dot_range>& ranges) {
   return sum;
 }
 
-uint64_t dot_clock::size() const { // Without a copy of the ranges: every report asks for it, vnode by vnode.
+uint64_t dot_clock::size() const { // Avoids copying the ranges, because each report calls it for every vnode.
   uint64_t sum = 0;
   for (const auto& known : entries_)
     for (size_t i = 0; i < known.ranges(); ++i)

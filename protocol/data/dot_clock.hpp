@@ -1,5 +1,5 @@
-// Which writes a vnode knows: an exact set of dots, kept small. Per replica id a `base` (all counters up to it are
-// known) and intervals above it (Gonçalves et al., "DottedDB: Anti-Entropy without Merkle Trees, Deletes without
+// The writes that a vnode knows, as an exact and compact set of dots. Each replica id has a `base` (all counters up to
+// it are known) and intervals above it (Gonçalves et al., "DottedDB: Anti-Entropy without Merkle Trees, Deletes without
 // Tombstones", SRDS 2017, §III: node logical clocks).
 //
 //   {7: base 12, [15,15] [18,20]}   knows (7,1)..(7,12), (7,15), (7,18)..(7,20)
@@ -24,15 +24,14 @@ struct dot_range {
   }
 };
 
-/// How many dots; saturates.
+/// The number of dots in the ranges; saturates.
 uint64_t count(const std::vector<dot_range>& ranges);
 
-/// Larger counters are malformed: a replica never gets there, and the arithmetic on counters cannot overflow.
+/// Larger counters are malformed. No replica reaches this limit, and it keeps arithmetic on counters from overflowing.
 constexpr uint64_t counter_max = UINT64_MAX / 2;
-/// Can `d` name a write?
 constexpr bool valid(const dot& d) { return d.replica != 0 && d.counter >= 1 && d.counter <= counter_max; }
 
-/// Nothing but valid dots ever enters; what is not valid is ignored.
+/// Holds only valid dots. Adding an invalid one has no effect.
 class dot_clock {
 public:
   bool contains(const dot& d) const;
@@ -45,7 +44,7 @@ public:
   void remove(const dot& d);
   /// Set union. Commutative, associative, idempotent.
   void join(const dot_clock& other);
-  /// Does this contain every dot of `other`?
+  /// True if this contains every dot of `other`.
   bool covers(const dot_clock& other) const;
   /// The dots of this that `other` lacks, in order of replica id and counter.
   std::vector<dot_range> missing_from(const dot_clock& other) const;
@@ -59,9 +58,9 @@ public:
   uint64_t highest(replica_id replica) const;
   /// All known dots as disjoint, maximal ranges, in order.
   std::vector<dot_range> ranges() const;
-  /// Is there a counter below the largest known one of its replica that is not known?
+  /// True if some replica has an unknown counter below its largest known one.
   bool has_gaps() const;
-  /// Those.
+  /// The dots in those gaps.
   dot_clock gaps() const;
   bool empty() const { return entries_.empty(); }
   /// Replica ids with at least one dot.
@@ -77,7 +76,7 @@ public:
   static std::optional<dot_clock> decode(byte_reader& in);
   static std::optional<dot_clock> decode(std::string_view bytes); ///< All of `bytes`.
 
-  /// Equal clocks have equal ones. Never 0. On the wire.
+  /// Equal clocks have equal hashes, and no hash is 0. Sent on the wire, so the function must not change.
   uint64_t hash() const;
 
   friend bool operator==(const dot_clock& a, const dot_clock& b);

@@ -1,4 +1,4 @@
-// What is left of a large convergent key that has lost rows (docs/internals/damage.md, "Large convergent keys").
+// The remains of a large convergent key that has lost rows (docs/internals/damage.md, "Large convergent keys").
 //
 // The key counts as lost. The store still holds its sound slots, as a well-formed key that only a refill may read.
 #pragma once

@@ -84,7 +84,7 @@ void join(siblings_view& into, const siblings_view& from) { join_siblings(into, 
 
 namespace {
 
-/// With equal time and dot the bytes decide, for the same reason as in later().
+/// If time and dot are equal, the bytes decide, for the same reason as in later().
 bool first_stays(const lww_view& x, std::string_view a, const lww_view& y, std::string_view b) {
   auto first = x.time == y.time && x.id == y.id ? a >= b : wins(x, y);
   return first != planted(bug::older_wins);
@@ -137,7 +137,7 @@ siblings_object expand(siblings_object object, const dot_clock& clock) {
 }
 
 siblings_object without_known(siblings_object expanded, const dot_clock& mine) {
-  // The page must not say of its own siblings that they are replaced: one that is here as well has to stay.
+  // The page must not mark its own siblings as replaced, or the join would drop those that are already stored here.
   if (!planted(bug::page_replaces_itself))
     for (const auto& s : expanded.siblings)
       expanded.seen.remove(s.id);

@@ -23,7 +23,7 @@ namespace crema::protocol {
 /// Milliseconds since 1970 at which a value expires; 0: never. Part of the object: the same on every replica.
 using crema::expiry_ms;
 
-/// Where a write stands among all writes of its key: the largest wins.
+/// The position of a write in the order of all writes of its key. The largest wins.
 struct write_place {
   timestamp time = 0;
   dot id;
@@ -39,9 +39,9 @@ struct lww_view {
   expiry_ms expires_at = 0;
   bool tombstone = false;
   std::string_view value;
-  std::string_view past{}; ///< Encoded (past.hpp): what its writer had seen, in buckets with sessions.
-  /// EXPIRE and its like write a value once more, with another expiry. Such an amendment stands in the place of the
-  /// write that first had the value, so that whatever has replaced the value replaces it too. Time 0: it is none.
+  std::string_view past{}; ///< The writer's causal dependencies, encoded (past.hpp). Only with sessions.
+  /// EXPIRE and its relatives write a value again with another expiry. Such an amendment keeps the position of the
+  /// original write, so that any write that replaces the value also replaces it. Time 0: this is no amendment.
   write_place amends{};
   /// In strong buckets: the value is the head of a collection of this commands::value_type.
   std::optional<uint8_t> head_type{};
@@ -64,10 +64,10 @@ struct basic_sibling {
 template <class Bytes>
 struct basic_siblings {
   std::vector<basic_sibling<Bytes>> siblings; ///< Sorted by dot; no dot twice.
-  /// Dots whose effect is in this object although no sibling may carry them: replaced ones, and in an expanded object
-  /// all that are known. Whether it also names a sibling that is here makes no difference to join.
+  /// Dots whose effect is in this object although no sibling may carry them: the replaced ones, and in an expanded
+  /// object all known ones. It makes no difference to a join whether this includes the dots of the present siblings.
   dot_clock seen;
-  /// Encoded (past.hpp): what the writers had seen, and removes that some owner may lack, in buckets with sessions.
+  /// With sessions only, encoded (past.hpp): the writers' dependencies, and the removes that some owner may lack.
   std::string past{};
   bool empty() const { return siblings.empty() && seen.empty() && past.empty(); }
   friend bool operator==(const basic_siblings& a, const basic_siblings& b) {
@@ -96,15 +96,15 @@ using siblings_view = basic_siblings<std::string_view>;
 //
 // Canonical: equal objects have equal bytes, and decoding refuses everything else.
 
-/// The same object without its past; as it is, if it has none or does not decode.
+/// The object without its past. An object that has none, or is malformed, is returned unchanged.
 std::string without_past(std::string_view object);
-/// Of either kind, encoded.
+/// The encoded past of an object of any kind; empty if it has none.
 std::string past_of(std::string_view object);
 
-/// A tombstone has neither value nor expiry; what `x` says of them is ignored.
+/// A tombstone has neither value nor expiry, so those fields of `x` are ignored for it.
 std::string encode_lww(const lww_view& x);
 std::optional<lww_view> decode_lww(std::string_view bytes);
-/// The same without checking the past, which takes most of the time. For bytes that are checked elsewhere.
+/// As decode_lww(), but skips the validation of the past, which takes most of the time. For bytes checked elsewhere.
 std::optional<lww_view> skim_lww(std::string_view bytes);
 std::string encode_siblings(const siblings_object& x);
 std::string encode_siblings(const siblings_view& x);
@@ -113,7 +113,7 @@ std::optional<siblings_view> view_siblings(std::string_view bytes);
 
 // -- Join --
 
-/// Does `a` win over `b`? Total order by the place, and of amendments of one write the later wins.
+/// True if `a` wins over `b`. The larger place() wins, and among amendments of one write the later one.
 bool wins(const lww_view& a, const lww_view& b);
 
 /// Joins `from` into `into`: a sibling stays if both have it or the other has not seen its dot.
@@ -125,20 +125,19 @@ void join(siblings_view& into, const siblings_view& from);
 /// @returns nothing if either is malformed or the kinds differ.
 std::optional<std::string> join_encoded(std::string_view a, std::string_view b);
 
-/// Is the join of `a` and `b` just `a`, both being registers? False if either is none.
+/// True if both are lww registers and their join is `a`.
 bool supersedes(std::string_view a, std::string_view b);
 
 /// Drops what `clock` covers from `seen`: a known dot that is no sibling has been replaced (spec.py, strip).
 void strip(siblings_object& object, const dot_clock& clock);
 
-/// An object whose `seen` says all that a complete replica with `clock` knows of the key: seen + clock. The form in
-/// which replicas and coordinators exchange objects; its join needs no clocks. `seen` then is the exact context of a
-/// read.
+/// Adds the clock of a complete replica to `seen`. Replicas and coordinators exchange objects in this expanded form,
+/// because its join needs no clocks. `seen` is then the exact context of a read.
 siblings_object expand(siblings_object object, const dot_clock& clock);
 
-/// What catch-up merges into an object of a replica with clock `mine`, blind, for an expanded object of a complete
-/// peer: a sibling whose dot our clock covers is not taken back (it is here already or was replaced here), and kept if
-/// it is here (spec.py, Replica.join).
+/// Turns a complete peer's expanded object into the operand that catch-up merges without reading. It leaves out the
+/// siblings that the local clock `mine` covers, so that those stay if they are stored here, and do not return if they
+/// were replaced here (spec.py, Replica.join).
 siblings_object without_known(siblings_object expanded, const dot_clock& mine);
 
 // -- Reading --
@@ -148,25 +147,25 @@ using crema::expired;
 constexpr expiry_ms expiry_after(uint64_t now_ms, uint64_t ttl_ms) {
   return ttl_ms == 0 ? 0 : ttl_ms > UINT64_MAX - now_ms ? UINT64_MAX : now_ms + ttl_ms;
 }
-/// The other way round. What has expired has a millisecond left: 0 would be for ever.
+/// The inverse of expiry_after(). An expired value gets one millisecond, because 0 means no expiry.
 constexpr uint64_t time_left(expiry_ms expires_at, uint64_t now_ms) {
   return expires_at == 0 ? 0 : expires_at > now_ms ? expires_at - now_ms : 1;
 }
 
-/// The newest time in an encoded object of either kind; 0: it is empty, malformed or holds no values.
+/// The newest timestamp in an encoded object of any kind; 0: it is empty, is malformed or holds no values.
 timestamp newest_time(std::string_view object);
 
-/// The write of each value, or tombstone, that is here, and its time. For a convergent object: the writes that stand
-/// for all others in a session (protocol/convergent/causes.hpp).
+/// The dot and timestamp of each value or tombstone in the object. For a convergent object: the writes that stand for
+/// all others in a session (protocol/convergent/causes.hpp).
 std::vector<std::pair<dot, timestamp>> writes_in(std::string_view object);
-/// Does the clock contain all of writes_in()?
+/// True if the clock contains all of writes_in().
 bool is_covered(std::string_view object, const dot_clock& clock);
 
 /// 64-bit digest of what a read would return: the (timestamp and) dots, not the values. 0: no object, or no siblings.
 uint64_t digest_lww(const std::optional<lww_view>& x);
 uint64_t digest_siblings(const siblings_object& x);
 uint64_t digest_siblings(const siblings_view& x);
-/// A hash as a digest: 0 means that nothing is there.
+/// Turns a hash into a digest, for which 0 is reserved to mean "no object".
 constexpr uint64_t not_zero(uint64_t hash) { return hash != 0 ? hash : 1; }
 
 } // namespace crema::protocol

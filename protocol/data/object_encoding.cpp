@@ -15,8 +15,8 @@ constexpr uint8_t tag_lww_value = 0x10;
 constexpr uint8_t tag_lww_tombstone = 0x11;
 constexpr uint8_t tag_lww_expiring = 0x12;
 constexpr uint8_t tag_lww_amendment = 0x13;
-constexpr uint8_t with_past = 0x04; // Beside each of these.
-constexpr uint8_t with_head = 0x08; // Beside the tags of values. Since message version 23.
+constexpr uint8_t with_past = 0x04; // A flag on any of the tags above.
+constexpr uint8_t with_head = 0x08; // A flag on the value and expiring tags. Since message version 23.
 constexpr uint8_t head_type_max = 5;
 constexpr uint8_t tag_siblings = 0x20;
 constexpr uint8_t tag_siblings_with_past = 0x21;
@@ -103,7 +103,7 @@ std::optional<basic_siblings<Bytes>> decode(std::string_view bytes) {
   return x;
 }
 
-/// From the front of its value.
+/// Moves the past from the front of `x.value` into `x.past`. @returns false if it is empty or cut off.
 bool take_past(lww_view& x) {
   byte_reader in(x.value);
   auto high = in.be16(), low = in.be16();

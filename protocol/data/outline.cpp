@@ -25,7 +25,7 @@ std::optional<std::string> outline(std::string_view object) {
   if (!x)
     return std::nullopt;
   std::vector<std::string> sizes;
-  sizes.reserve(x->siblings.size()); // They are pointed to.
+  sizes.reserve(x->siblings.size()); // The siblings get views of these strings, which must not move.
   for (auto& s : x->siblings)
     s.value = sizes.emplace_back(size_of(s.value));
   return encode_siblings(*x);

@@ -1,6 +1,6 @@
-// An object without its values, for requests that ask only whether there is one, how long it is or when it expires, and
-// for writes that read first. In place of each value stands its size; dots, times and `seen` are those of the object.
-// So an outline is an object itself: it joins, and has the digest of the whole.
+// An outline is an object in which each value is replaced by its size. It serves requests that need only a key's
+// existence, length or expiry, and writes that read first. Dots, times and `seen` are unchanged, so outlines can be
+// joined like objects, and have the digest of the full object.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace crema::protocol {
 
 /// @returns nothing if `object` is empty or malformed.
 std::optional<std::string> outline(std::string_view object);
-/// The size that stands for a value in an outline; nothing if it is none.
+/// Decodes the size that replaces a value in an outline. @returns nothing if it is malformed.
 std::optional<uint64_t> size_in_outline(std::string_view value);
 
 } // namespace crema::protocol

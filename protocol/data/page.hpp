@@ -31,8 +31,8 @@ bool is_patch(std::string_view bytes);
 /// The record that gives a page this body: a patch of `base` while that is worthwhile, and else the whole page.
 std::string page_record(const std::optional<page_view>& base, dot stamp, std::string_view body);
 
-/// What is stored after `record` was written over `stored`. A patch that does not fit yields a damaged page and never
-/// fails, because a failed merge would stop RocksDB's compactions. Nothing: both are patches, which cannot be combined.
+/// The result of merging `record` into `stored`. A patch that does not fit yields a damaged page and never fails,
+/// because a failed merge would stop RocksDB's compactions. Nothing: both are patches, which cannot be combined.
 /// @pre is_page_record(record)
 std::optional<std::string> join_page(std::string_view stored, std::string_view record);
 

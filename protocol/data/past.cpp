@@ -85,7 +85,7 @@ void past::add(vnode_id where, std::string_view key, const dot& id, timestamp ti
 }
 
 void past::add_with_check(vnode_id where, std::string_view key, const dot& id, timestamp time) {
-  constexpr uint32_t three_bytes = 1U << 21; // As a varint.
+  constexpr uint32_t three_bytes = 1U << 21; // A varint below this takes at most three bytes.
   add(where, key, id, time);
   // The check is less than the mark, which tells the two entries apart.
   if (auto bound = std::min(mark_of(key), three_bytes); bound > 0 && valid(id))
@@ -231,14 +231,14 @@ void past::shrink(size_t bytes_max) {
     return;
   drop_checks();
   constexpr tunable<size_t> few{16, 1, 3};
-  for (auto kept_max : {few(), size_t{0}}) { // First where it saves most.
+  for (auto kept_max : {few(), size_t{0}}) { // The partitions with many writes come first, as they save most.
     if (encode().size() <= bytes_max)
       return;
     for (auto& [where, x] : parts_)
       if (x.writes.size() > kept_max)
         x.drop_keys();
   }
-  if (encode().size() <= bytes_max * 3 / 4) // Else it would have to shrink again at once.
+  if (encode().size() <= bytes_max * 3 / 4) // Leave some room, or it would have to shrink again at once.
     return;
   auto time = newest();
   for (auto& [where, x] : parts_)

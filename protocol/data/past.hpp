@@ -1,6 +1,6 @@
-// What somebody has seen and others may still lack: the writes that a session has read or written, and those that the
-// writer of a value had seen (docs/internals/causal.md). A write is left out as soon as all owners of its key have it:
-// then nobody can miss it any more. So it is empty most of the time.
+// A *past* is a set of causal dependencies: the writes that a session has read or written, or that the writer of a
+// value had seen (docs/internals/causal.md). A write is dropped from it once all owners of its key have it, because no
+// read can miss it then. So a past is empty most of the time.
 #pragma once
 
 #include "base/tunable.hpp"
@@ -34,8 +34,8 @@ struct session_marks {
   static constexpr replica_id any_source = UINT64_MAX;
 
   uint64_t vacating = 0; ///< No ring before this epoch may serve the session (ring::last_vacating).
-  /// All that the session has seen comes from this replica since its machine's crash, and depends on no write that the
-  /// crash can have taken. 0: there is no such replica.
+  /// Everything that the session has seen comes from this replica since its machine crashed, and depends on no write
+  /// that the crash may have lost. 0: there is no such replica.
   replica_id sole_source = 0;
 
   bool empty() const { return vacating == 0 && sole_source == 0; }
@@ -43,7 +43,7 @@ struct session_marks {
 
 class past {
 public:
-  /// The size to which the pasts of several sessions are shrunk together.
+  /// The size to which a join of several sessions' pasts is shrunk.
   static constexpr tunable<size_t> joined_bytes_max{size_t{8} << 10, 100, 800};
 
   past() = default;
@@ -64,14 +64,14 @@ public:
   past excerpt(vnode_id where) const;
   /// For the excerpt of a key: the writes that the key's stored `object` has not overwritten or replaced.
   dot_clock not_replaced_by(std::string_view object) const;
-  /// What a replica must know before its answer about `key` contradicts nothing here.
+  /// The writes that a replica must have before it may answer a read of `key`.
   dot_clock of_key(vnode_id where, std::string_view key) const;
-  /// Of these, the writes that are known to be of this key.
+  /// The part of of_key() that has the mark of this key, without the writes whose keys shrink() has dropped.
   dot_clock exactly_of_key(vnode_id where, std::string_view key) const;
-  /// The same as of_key() of all keys of a partition.
+  /// The union of of_key() over all keys of a partition.
   dot_clock of_partition(vnode_id where) const;
-  /// What all owners have: every write with a time up to `settled`, and what `everywhere` returns for its vnode, which
-  /// may be null.
+  /// Drops the writes that all owners have: those with a time up to `settled`, and those in the clock that `everywhere`
+  /// returns for their vnode. That clock may be null.
   template <class Everywhere>
   void forget(timestamp settled, Everywhere everywhere) {
     forget_summaries([settled](const write_summary& x) { return x.time <= settled; });
@@ -90,7 +90,7 @@ public:
   /// Replaces the entries that are in `writes` by one summary per bucket, in all buckets or `only` in one.
   void summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes,
                  std::optional<bucket_id> only = {});
-  /// Forgets what is in other buckets than these.
+  /// Drops the entries of all buckets for which `exists` is false.
   template <class Predicate>
   void keep_buckets(Predicate exists) {
     forget_summaries([&exists](const write_summary& x) { return !exists(x.bucket); });
@@ -102,8 +102,8 @@ public:
   void drop_overwritten();
   /// Drops the second entries of add_with_check().
   void drop_checks();
-  /// Keeps less of each write, and then more writes than it was told, until it has no more bytes than that or cannot
-  /// get smaller: who goes by it may wait for writes of other keys, and never misses any.
+  /// Shrinks the encoding towards `bytes_max`: first drops the keys of writes, and then fills the gaps between their
+  /// dots. A reader may then wait for writes that it does not depend on, but never misses a dependency.
   void shrink(size_t bytes_max);
 
   /// The functions that return dots do not cover these.
@@ -112,15 +112,15 @@ public:
   const session_marks& marks() const { return marks_; }
 
   bool empty() const { return parts_.empty() && summaries_.empty() && marks_.empty(); }
-  size_t writes() const; ///< As far as they are told apart.
-  /// Of the newest write; 0: there is none.
+  size_t writes() const; ///< The number of entries. A range of dots without keys counts as one.
+  /// The time of the newest write or summary; 0: there is none.
   timestamp newest() const;
 
-  /// On disk and on the wire (past_encoding.cpp). Nothing at all: no bytes.
+  /// On disk and on the wire (past_encoding.cpp). An empty past has no bytes.
   std::string encode() const;
   /// @returns nothing if the bytes are malformed. Bounded work: linear in the input.
   static std::optional<past> decode(std::string_view bytes);
-  /// Would they decode? Allocates nothing.
+  /// True if decode() would succeed. Allocates nothing.
   static bool is_valid(std::string_view bytes);
   static bool has_summaries(std::string_view bytes);
 
@@ -135,9 +135,9 @@ private:
     friend bool operator==(const write& a, const write& b) { return a.mark == b.mark && a.id == b.id; }
   };
   struct part {
-    std::vector<write> writes; // Sorted; each once.
-    dot_clock rest;            // Of whatever keys.
-    timestamp newest = 0;      // Of the rest.
+    std::vector<write> writes; // Sorted, without duplicates.
+    dot_clock rest;            // The writes whose keys were dropped. They count for every key.
+    timestamp newest = 0;      // The newest time in `rest`.
 
     void add(const write& x);
     void add_rest(const dot_clock& dots, timestamp time);
@@ -164,8 +164,8 @@ private:
   session_marks marks_;
 };
 
-/// Of encoded ones, empty for the most part. One that does not decode counts as nothing. What grows beyond those of
-/// several sessions is shrunk.
+/// Joins two encoded pasts, and shrinks the result beyond past::joined_bytes_max. If neither is empty, a malformed one
+/// counts as empty.
 std::string join_pasts(std::string_view a, std::string_view b);
 timestamp newest_of_past(std::string_view bytes);
 

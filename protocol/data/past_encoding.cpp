@@ -11,7 +11,7 @@
 //
 // Releases before message version 31 refuse a past that goes on after its partitions.
 // A write with a check (past::add_with_check) is two writes with one dot.
-// An age is the newest time less the time itself. So a partition of which only a clock is kept takes some ten bytes.
+// An age is the newest time minus the entry's time. A partition that has only a clock takes about ten bytes.
 #include "protocol/canonical.hpp"
 #include "protocol/data/past.hpp"
 
@@ -28,7 +28,7 @@ uint64_t number_of(vnode_id x) { return uint64_t{x.bucket} << 16 | x.partition; 
 
 } // namespace
 
-/// Checks the bytes, and adds what they say to a past if it is given one.
+/// Validates an encoded past, and joins it into `into` unless that is null.
 class past::reader {
 public:
   reader(std::string_view bytes, past* into, std::vector<vnode_id>* changed = nullptr)
@@ -94,7 +94,7 @@ private:
     write before{};
     for (uint64_t i = 0; i < writes && in_.ok(); ++i) {
       auto mark = number();
-      write w{static_cast<uint32_t>(mark), {id(number()), number()}, time()}; // Braces: in this order.
+      write w{static_cast<uint32_t>(mark), {id(number()), number()}, time()}; // Braces evaluate from left to right.
       require(mark <= UINT32_MAX && valid(w.id) && (i == 0 || before < w));
       before = w;
       if (x != nullptr && in_.ok())
@@ -123,7 +123,7 @@ private:
       in_.fail();
   }
   uint64_t number() { return canonical_varint(in_); }
-  /// 0: there is no such one.
+  /// The replica id with index `i`, or 0 if the index is out of range.
   replica_id id(uint64_t i) const {
     uint64_t little_endian = 0; // One load: this runs for each entry whenever an object is decoded.
     if (i < ids_.size() / id_bytes)

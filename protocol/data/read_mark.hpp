@@ -1,8 +1,7 @@
-// What tells whether reads that were made side by side fit together, in buckets with sessions
-// (docs/internals/causal.md).
+// Detects whether the concurrent reads of one session are causally consistent (docs/internals/causal.md).
 //
-// A value does not name the writes before it that all owners had by then. A read that begins later cannot miss them,
-// but one that ran beside it can: the question is read, then question and answer are written, then the answer is read.
+// A value does not list the dependencies that all owners already had when it was written. A later read cannot miss
+// those, but a concurrent one can: key A is read, then A and B are written in this order, then B is read.
 #pragma once
 
 #include "base/types.hpp"
@@ -13,13 +12,13 @@
 namespace crema::protocol {
 
 struct read_mark {
-  uint64_t version = 0;  ///< The same as long as the key holds the same.
-  timestamp written = 0; ///< The newest time in what was read. All that it depends on is older.
-  timestamp settled = 0; ///< All writes up to this were with all owners before the read began.
-  uint64_t moment = 0;   ///< The same for reads that one replica made with no write between them.
+  uint64_t version = 0;  ///< Unchanged as long as the key's content is.
+  timestamp written = 0; ///< The newest timestamp in the result. All its dependencies are older.
+  timestamp settled = 0; ///< All owners had all writes up to this time before the read began.
+  uint64_t moment = 0;   ///< Equal for reads that one replica made with no write between them.
 };
 
-/// Versions that a session has first seen after some read was asked for.
+/// The versions that a session has seen for the first time since some read was sent.
 class seen_meanwhile {
 public:
   void add(const read_mark& x) {
@@ -31,13 +30,13 @@ public:
       newest_apart_ = std::max(newest_apart_, x.written);
     }
   }
-  /// May one of them depend on a write that this read has missed?
+  /// True if one of these versions may depend on a write that the read `x` has missed.
   bool outdates(const read_mark& x) const { return (x.moment != moment_ ? newest_ : newest_apart_) > x.settled; }
 
 private:
   timestamp newest_ = 0;
-  uint64_t moment_ = 0;        // When that one was read.
-  timestamp newest_apart_ = 0; // Of those that were read at other moments.
+  uint64_t moment_ = 0;        // The moment at which `newest_` was read.
+  timestamp newest_apart_ = 0; // The newest timestamp among the reads of other moments.
 };
 
 } // namespace crema::protocol

@@ -13,8 +13,8 @@ namespace crema::protocol {
 
 namespace {
 
-/// When the tombstones or expired values of an object may be removed at the earliest; nothing: it leaves none. A value
-/// that expires later than timestamps reach stays.
+/// The earliest time at which an expiring value may be removed. Nothing: it never expires, or does so beyond the range
+/// of timestamps.
 std::optional<timestamp> due_at(timestamp written, expiry_ms expires_at) {
   constexpr auto last_ms = to_micros(UINT64_MAX) / 1000;
   if (expires_at == 0 || expires_at > last_ms)
@@ -26,8 +26,8 @@ std::optional<timestamp> due_of(const lww_view& x) {
   return x.tombstone ? std::optional{x.time} : due_at(x.time, x.expires_at);
 }
 
-/// Notes when the tombstones or expired values of an object may be looked at. Each sibling expires for itself. Without
-/// siblings: at any time (0), as soon as the clock covers what it says was replaced.
+/// Queues the times at which an object's tombstone, expired values and past may be removed. Each sibling has its own
+/// expiry. An object without siblings is due at once (0), and goes as soon as the clock covers its `seen`.
 void add_tombstone_due(vnode_id id, conflict_rule rule, std::string_view key, std::string_view object,
                        vnode_sink& sink) {
   if (rule == conflict_rule::lww) {
@@ -50,8 +50,8 @@ void add_tombstone_due(vnode_id id, conflict_rule rule, std::string_view key, st
       sink.add_due(id, *due, key);
 }
 
-/// What a write in a siblings bucket says it replaces. A client may hand in any context: of our own writes it can have
-/// seen those up to now, and not the one about to be made nor later ones, which would vanish on arrival.
+/// The dots that a write to a siblings bucket replaces. A client can send any context, so this replica's dots from `id`
+/// on are removed from it. Otherwise those future writes would count as replaced when they arrive.
 dot_clock replaced_by(const dot& id, const dot_clock* context) {
   if (context == nullptr)
     return {};
@@ -64,15 +64,15 @@ dot_clock replaced_by(const dot& id, const dot_clock* context) {
   return replaced;
 }
 
-/// Nothing in the object says when it was removed, so that its past does.
+/// Adds a remove to its own past, because a siblings object has no other record of its dot and time.
 std::string with_remove(std::string_view encoded, vnode_id where, std::string_view key, const dot& id, timestamp time) {
   auto all = past::decode(encoded).value_or(past{});
   all.add(where, key, id, time);
   return all.encode();
 }
 
-/// What either has and the other has not seen going. Who holds an older register although it knows the dot of the newer
-/// one knows it as lost (vnode::close).
+/// Joins two replicas' registers. A register is dropped if the other replica knows its dot and does not hold it. A
+/// replica that knows the newer dot but holds the older register has closed that write as lost (vnode::close).
 std::string surviving_register(std::string_view a, const dot_clock& a_clock, std::string_view b,
                                const dot_clock& b_clock) {
   auto x = decode_lww(a), y = decode_lww(b);
@@ -95,7 +95,7 @@ vnode::vnode(vnode_id id, conflict_rule rule, replica_id self, dot_clock clock, 
 }
 
 vnode::given vnode::give(const write_intent& write, timestamp time, vnode_sink& sink) {
-  // The highest, not the base: whatever came back to us under our own id must not be named again.
+  // Continue after the highest own counter, not after the base: a dot that a peer sent back must not be used again.
   given result{{self_, counter() + 1}, {}};
   assert(valid(result.id));
   auto expires_at = write.remove ? 0 : write.expires_at;
@@ -119,12 +119,12 @@ vnode::standing vnode::standing_of(const write_place& place, std::string_view st
     return standing::current;
   if (!x)
     return clock_.contains(place.id) ? standing::replaced : standing::unknown;
-  auto older = x->place() < place; // Than the value, which has not come yet.
+  auto older = x->place() < place; // If so, the amended value has not arrived here yet.
   return older || (!(place < x->place()) && !expired(x->expires_at, now_ms)) ? standing::current : standing::replaced;
 }
 
-/// Can a peer tell us of this dot? Our own dots normally never come back. After a restore from a backup they may, and
-/// then they keep us from using them again; but no peer may bring our counter to its end.
+/// True if this dot is acceptable from a peer. After a restore from a backup, peers may send unknown dots of this
+/// replica, which must not be used again. Very high ones are refused, so that no peer can exhaust the counter.
 bool vnode::nameable(const dot& d) const { return valid(d) && (d.replica != self_ || d.counter <= counter_max / 2); }
 
 bool vnode::accepts(const dot& id, std::string_view delta) const {
@@ -154,7 +154,7 @@ void vnode::enter(const dot& id, std::string_view key, std::string_view delta, v
   clock_.add(id);
 }
 
-/// What to merge for a page; empty: nothing. @returns nothing if the page is to be refused.
+/// The merge operand for a page, which is empty if there is nothing to merge. @returns nothing for an invalid page.
 std::optional<std::string> vnode::page_operand(const key_page& page, const dot_clock& arriving) const {
   if (page.key.empty())
     return std::string{};
@@ -167,7 +167,7 @@ std::optional<std::string> vnode::page_operand(const key_page& page, const dot_c
       return std::nullopt;
     if (planted(bug::repair_restamps))
       return encode_lww({x->time + from_micros(1'000'000), x->id, x->expires_at, x->tombstone, x->value});
-    // Known already: it is here, or lost to a newer one, or was a tombstone that has been purged.
+    // A known write is stored here, has lost to a newer one, or was a tombstone that has been purged.
     return clock_.contains(x->id) ? std::string{} : page.object;
   }
   auto x = decode_siblings(page.object);
@@ -189,7 +189,7 @@ size_t vnode::apply_page(const key_page& page, vnode_sink& sink, convergent::sto
     return 0;
   if (stored != nullptr)
     return apply_convergent_page(page, arriving, *stored, sink);
-  // By the clock as it is before the page: its own dots are not known yet.
+  // The operand is computed before the page's dots enter the clock.
   auto operand = page_operand(page, arriving);
   if (!operand)
     return 0;
@@ -299,8 +299,8 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   strip(*x, clock_);
   result.erase = x->empty();
   result.expired = had_values && x->siblings.empty();
-  // Not yet: a value that this due entry is for, and an object without values that says of unknown dots that they were
-  // replaced.
+  // The due entry stays while a sibling or the past still needs it, and while an object without siblings has dots in
+  // `seen` that the clock lacks.
   result.settled = result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&
                                     std::none_of(x->siblings.begin(), x->siblings.end(), [due](const sibling& s) {
                                       return due_at(s.time, s.expires_at) == due;
@@ -348,12 +348,12 @@ std::optional<std::string> vnode::expanded(std::string_view stored, const dot_cl
   if (unwritten != nullptr) {
     auto written = clock_;
     written.subtract(*unwritten);
-    for (const auto& s : x->siblings) // It may have been written since: then it is seen.
+    for (const auto& s : x->siblings) // A sibling may have reached the store since, and is then seen.
       written.add(s.id);
     x->seen.join(written);
     return encode_siblings(*x);
   }
-  x->seen.join(clock_); // Stripping first would change nothing: the clock comes back in.
+  x->seen.join(clock_); // There is no need to strip first, because the whole clock is added.
   if (planted(bug::context_of_maxima))
     for (const auto& r : clock_.ranges())
       x->seen.add(dot_range{r.replica, 1, r.last});

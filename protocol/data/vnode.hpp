@@ -1,6 +1,6 @@
 // The replica of one (bucket, partition): its clock, and the rules by which writes enter it
-// (docs/internals/eventual.md; spec.py, class Replica). Pure: what is to be stored goes out through `sink`, all effects
-// of one call in one atomic batch.
+// (docs/internals/eventual.md; spec.py, class Replica). It does no I/O: all effects of one call go to a `sink`, which
+// stores them in one atomic batch.
 //
 // The invariant everything rests on: a dot is in the clock if and only if its effect is in the state of its key.
 #pragma once
@@ -29,24 +29,22 @@ struct object_update {
   bool is_whole = true;    ///< False: the store is to merge the delta, which gives `object` before it was stripped.
 };
 
-/// Where a vnode's effects go; storage/ implements it by a batch that is written atomically.
+/// Receives the effects of a vnode. storage/ implements it as a batch that is written atomically.
 class vnode_sink {
 public:
   virtual ~vnode_sink() = default;
   /// Joins `operand` (an encoded object) into the state of `key`. Blind: nothing is read.
   virtual void merge(vnode_id vnode, std::string_view key, std::string_view operand) = 0;
-  /// Puts `object` in the place of whatever `key` holds. Unlike merge no join: only for who knows that nothing was
-  /// written since it was looked at.
+  /// Overwrites `key` without a join. The caller must know that the key has not been written since it was read.
   virtual void replace(vnode_id vnode, std::string_view key, std::string_view object) = 0;
   virtual void update(vnode_id vnode, std::string_view key, const object_update& x) {
     x.is_whole ? replace(vnode, key, x.object) : merge(vnode, key, x.delta);
   }
   /// Remembers which key `d` wrote, until the dot is stable. On restart the clock is read back from here.
   virtual void log(vnode_id vnode, const dot& d, std::string_view key) = 0;
-  /// Remembers that `key` may hold nothing live from `due` on: a tombstone, an expired value, the context of a
-  /// removed key.
+  /// Queues `key` for cleanup at `due`, when it may hold only a tombstone, an expired value or a remove's context.
   virtual void add_due(vnode_id vnode, timestamp due, std::string_view key) = 0;
-  /// The same of a value with a past. There is no hurry: it costs some bytes until then.
+  /// Queues the removal of a value's past. That is not urgent, because the past only takes some bytes.
   virtual void add_due_past(vnode_id vnode, timestamp due, std::string_view key) { add_due(vnode, due, key); }
 };
 
@@ -56,13 +54,13 @@ struct write_intent {
   bool remove = false;                ///< A tombstone (lww) or a value-less delta (siblings).
   std::string_view value;             ///< Ignored if `remove`.
   expiry_ms expires_at = 0;           ///< Ignored if `remove`.
-  const dot_clock* context = nullptr; ///< Siblings only: what it replaces; null: nothing.
-  std::string_view past{};            ///< Encoded (past.hpp): what its writer had seen.
-  bool for_sessions = false;          ///< Who finds nothing is to know by which remove.
-  write_place amends{};               ///< lww only: the write whose value this is. Time 0: it is a new one.
+  const dot_clock* context = nullptr; ///< Siblings only: the dots that the write replaces; null: none.
+  std::string_view past{};            ///< The writer's causal dependencies, encoded (past.hpp).
+  bool for_sessions = false;          ///< A remove keeps its dot, so that readers can depend on it.
+  write_place amends{};               ///< lww only: the write whose expiry this changes. Time 0: none.
 };
 
-/// The same in a crdt bucket.
+/// A new write to a crdt bucket, before it has a dot.
 struct convergent_write {
   std::string_view key, intent;
   std::string_view past{};
@@ -73,9 +71,8 @@ struct convergent_write {
 
 /// One key in catch-up: the state of the key at a complete replica, and the dots of that key the receiver lacked.
 struct key_page {
-  std::string key; ///< Empty: of no key. Nobody has any more what these dots named (vnode::close).
-  /// Encoded, as vnode::expanded() gives it. Empty: no register. A siblings object is never empty: even without
-  /// siblings it says what was seen.
+  std::string key; ///< Empty: the dots name lost writes, which no replica has (vnode::close).
+  /// Encoded, as by vnode::expanded(). Empty: there is no register. A siblings object is never empty, as it has `seen`.
   std::string object;
   std::vector<dot> dots;
 };
@@ -83,20 +80,20 @@ struct key_page {
 /// The result of examining a key whose due entry has come up.
 struct cleanup {
   bool erase = false;                 ///< The key holds nothing that any read or late write needs: remove it.
-  std::optional<std::string> replace; ///< Else, if set: put this in its place.
+  std::optional<std::string> replace; ///< Otherwise, if set: the key's new object.
   bool settled = false;               ///< The due entry has served its purpose: remove it.
-  bool past_stays = false;            ///< Else, if set: only a past is left that is still of use.
+  bool past_stays = false;            ///< The entry stays only for a past that is still needed.
   bool expired = false;               ///< The last value of the key is removed because it has expired.
   std::vector<timestamp> due_again{}; ///< New due entries for the key.
 };
 
 class vnode {
 public:
-  /// @param id where its effects go: the vnode's place in the store.
+  /// @param id the vnode's place in the store.
   /// @param self the id that names this replica's own writes.
   /// @param clock what the stored state reflects.
-  /// @param counter the highest that `self` ever gave for this vnode, if it may be above what `clock` knows (a
-  /// temporary vnode that was dropped and comes back).
+  /// @param counter the highest counter that `self` ever gave in this vnode. It exceeds the clock's if a temporary
+  /// vnode was dropped and is created again.
   vnode(vnode_id id, conflict_rule rule, replica_id self, dot_clock clock, uint64_t counter = 0);
 
   /// Gives the next dot to a new write and applies it.
@@ -108,14 +105,14 @@ public:
   };
   given give(const write_intent& write, timestamp time, vnode_sink& sink);
 
-  /// What this replica can say of the value that was written at `place`. Only who has it, or something older, may amend
-  /// it: who has nothing may have removed for good what had replaced it.
+  /// The state of the value written at `place`, as this replica sees it. Only a replica that holds that value or an
+  /// older one (`current`) may amend it. One that holds nothing may have purged the tombstone that replaced the value.
   enum class standing : uint8_t { current, unknown, replaced };
-  /// @param stored all that the clock knows of the key.
+  /// @param stored the key's object, with the effects of all writes in the clock.
   standing standing_of(const write_place& place, std::string_view stored, uint64_t now_ms) const;
 
-  /// Is `delta` what a vnode of this kind gives for a write named `id`? Peers' deltas are merged blind, so this is the
-  /// last look at them: one that does not decode would make its key unreadable.
+  /// True if `delta` is a well-formed delta of this vnode's kind for the dot `id`. Deltas are merged without reading,
+  /// so this is their last check, and a malformed one would make its key unreadable.
   bool accepts(const dot& id, std::string_view delta) const;
 
   /// Applies a delta made elsewhere. Idempotent.
@@ -128,7 +125,7 @@ public:
   /// @param stored the key, which only a crdt bucket needs.
   size_t apply_page(const key_page& page, vnode_sink& sink, convergent::stored_key* stored = nullptr);
 
-  // The counterparts for crdt buckets. `stored` has all writes in the clock. What it throws leaves no effect.
+  // The counterparts for crdt buckets. `stored` has all writes in the clock. If it throws, the call has no effect.
   /// @returns nothing, and does nothing, if the intent or the object is malformed, or if a purge finds nothing.
   std::optional<given> give_convergent(const convergent_write& write, convergent::stored_key& stored, timestamp time,
                                        vnode_sink& sink);
@@ -144,40 +141,40 @@ public:
   /// The write that removes a convergent key's expired content, or the expiry of an empty key. Empty: none is needed.
   std::string purge_intent(const convergent::stored_key& stored, uint64_t expired_ms) const;
 
-  /// Takes dots for known that nobody has any more: writes without effect, logged under the empty key, so that others
-  /// learn of it by catch-up. Of its own id it knows better. @returns the number of dots that were new.
+  /// Adds lost dots to the clock as writes without effect. They are logged under the empty key, so that catch-up passes
+  /// them on. This replica's own dots are skipped. @returns the number of dots that were new.
   size_t close(const dot_clock& lost, vnode_sink& sink);
 
-  /// Takes an object as a complete peer stores it into a copy of that peer's vnode. Without a dot or a clock: the
-  /// copy gets its clock when it is whole. @returns false, and does nothing, if the bytes are malformed.
+  /// Stores a complete peer's object in a copy of that peer's vnode. The clock does not change: the copy gets its clock
+  /// when it is whole. @returns false, and does nothing, if the bytes are malformed.
   bool adopt(std::string_view key, std::string_view object, vnode_sink& sink) const;
 
-  /// What a key holds in the join of this vnode and another replica of it, which has `their_clock`; all as stored,
-  /// empty: nothing. What only one side has was removed by the other if that knows its dot. When every key that either
-  /// has holds the join, the join of both clocks is its clock (take_clock); in between it belongs to no clock.
+  /// Joins a key's stored object with that of another replica, which has `their_clock`. Empty bytes mean no object. A
+  /// value that only one side has is dropped if the other side knows its dot. Call take_clock() after all keys of both
+  /// replicas are joined. Until then the data matches neither clock.
   /// @returns nothing if the bytes are malformed.
   std::optional<std::string> joined(std::string_view mine, std::string_view theirs, const dot_clock& their_clock) const;
   void take_clock(const dot_clock& their_clock) { clock_.join(their_clock); }
 
-  /// What may go of the stored bytes of a key for which add_due() was called with `due` (docs/internals/eventual.md,
+  /// Decides which parts of a key can be removed when its entry for `due` comes up (docs/internals/eventual.md,
   /// "Deletes").
-  /// @param horizon every dot with a time up to this one is known to all owners, and none such can still turn up.
+  /// @param horizon all owners know every dot with a time up to this one, and no further such dot can arrive.
   /// @param expired_ms values that expire at or before this are expired for every node.
-  /// @param settled every write with a time up to this one, of whatever vnode, is known to all its owners.
+  /// @param settled every write of any vnode with a time up to this one has reached all its owners.
   cleanup clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                 timestamp settled = 0) const;
 
   /// The times of the due entries that a stored object needs. 0 stands for no particular time.
   std::set<timestamp> due_times(std::string_view stored) const;
 
-  /// Drops the bytes of values that have expired by `now_ms`, while their place among the writes of the key has to stay
-  /// for an absent member. They count as expired by every clock from then on. @returns nothing if there were none.
+  /// Drops the bytes of values that have expired by `now_ms`, but keeps their dots and times for an absent member. They
+  /// then count as expired on every clock. @returns nothing if there are no such values.
   std::optional<std::string> emptied(std::string_view stored, uint64_t now_ms) const;
 
-  /// What a read of stored bytes returns to a coordinator: lww as stored; siblings stripped and expanded by the clock.
+  /// The answer to a coordinator's read: an lww register as stored, and other objects expanded by the clock.
   /// Empty bytes mean no object. @returns nothing if the bytes are malformed.
-  /// @param unwritten dots that the clock knows, and whose effects are not in the store yet: who reads has not seen
-  /// what they did, and must not say so when he writes. Null: none.
+  /// @param unwritten dots in the clock whose effects are not in the store yet, or null. The reader has not seen these
+  /// writes, so they are left out of its context.
   /// @param with_periods as in convergent::expand().
   std::optional<std::string> expanded(std::string_view stored, const dot_clock* unwritten = nullptr,
                                       bool with_periods = false) const;
@@ -186,7 +183,7 @@ public:
   /// Number of siblings in stored bytes; 0 or 1 for lww and crdt.
   size_t sibling_count(std::string_view stored) const;
 
-  /// Its place.
+  /// The vnode's place in the store.
   vnode_id id() const { return id_; }
   conflict_rule rule() const { return rule_; }
   const dot_clock& clock() const { return clock_; }

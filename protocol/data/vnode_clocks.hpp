@@ -1,4 +1,4 @@
-// Sets of writes, by vnode, on their way between nodes.
+// The wire format of a list of vnodes, each with a set of writes.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -23,12 +23,12 @@ inline void append_clock(std::string& bytes, vnode_id vnode, const dot_clock& cl
   clock.encode(out);
 }
 
-/// What was appended, one after the other. @returns nothing if the bytes are malformed.
+/// Decodes a sequence of append_clock() results. @returns nothing if the bytes are malformed.
 inline std::optional<vnode_clocks> decode_clocks(std::string_view bytes) {
   vnode_clocks result;
   byte_reader in{bytes};
   while (in.ok() && in.left() > 0) {
-    vnode_id vnode{in.be16(), in.be16()}; // Braces: in this order.
+    vnode_id vnode{in.be16(), in.be16()}; // Braces evaluate from left to right.
     auto clock = dot_clock::decode(in);
     if (!clock)
       return std::nullopt;

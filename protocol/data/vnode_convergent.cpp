@@ -28,8 +28,8 @@ void schedule_upkeep(vnode_id id, std::string_view key, const convergent::upkeep
     sink.add_due(id, 0, key);
 }
 
-/// A long record is written whole by a share of its writes. That bounds the mean bytes per write, and the number of
-/// operands that a read has to join.
+/// Only some writes store a long record whole, and the others store their delta. That bounds both the mean bytes per
+/// write and the number of operands that a read has to join.
 bool is_written_whole(const dot& id, size_t delta_bytes, size_t object_bytes) {
   constexpr tunable<size_t> mean_bytes{4096, 16, 200};
   auto shares = object_bytes / (mean_bytes() + delta_bytes) + 1;
@@ -177,7 +177,7 @@ size_t vnode::apply_convergent_page(const key_page& page, const dot_clock& arriv
     object = convergent::strip(*object, known, 0, stored.where().uses_periods);
   if (!object || (is_part && !loaded))
     return 0;
-  // A damaged object would hold up catch-up for ever, and the scrub waits for catch-up. The peer's takes its place.
+  // A damaged object is replaced by the peer's. Otherwise it would block catch-up, and so the scrub, for ever.
   loaded ? stored.save(std::move(*object), arriving, clock_) : stored.overwrite(*object);
   store_convergent(page.key, stored, sink);
   for (const auto& id : page.dots)

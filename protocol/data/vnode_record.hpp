@@ -1,4 +1,4 @@
-// What a node remembers of a vnode beside its objects, log and clock, across restarts.
+// The durable state of a vnode apart from its objects, log and clock.
 #pragma once
 
 #include "base/types.hpp"
@@ -20,51 +20,50 @@ enum class vnode_role : uint8_t {
 
 /// On disk and on the wire.
 enum class vnode_state : uint8_t {
-  unsure = 0,   ///< A new directory: either the cluster is new, or the disk was lost. Or an old one: a backup.
-  filling = 1,  ///< The disk was lost: there are complete owners, and a copy of one is to be made.
-  complete = 2, ///< It has all that it ever acknowledged.
-  /// With a whole copy of one owner: closed to reads until it has what so many others have that every write which W
-  /// owners acknowledged before this one lost its state is among it.
+  unsure = 0,   ///< A new directory (new cluster or lost disk), or one restored from a backup.
+  filling = 1,  ///< The disk was lost, and the vnode is to be copied from a complete owner.
+  complete = 2, ///< The vnode has every write that it ever acknowledged.
+  /// The vnode has a whole copy of one owner. It serves no reads until it has caught up with enough others to have
+  /// every write that W owners acknowledged before it lost its data.
   catching_up = 3,
   /// An owner that has lost keys, until a refill has brought them back. Only on the wire, since
   /// first_with_damaged_vnodes: the record keeps the earlier state beside its losses.
   damaged = 4,
 };
 
-/// Does it hold what an owner held before it, so that others can learn from it?
+/// True if the vnode has a whole copy of the data, so that others can catch up from it.
 constexpr bool is_whole(vnode_state x) { return x == vnode_state::complete || x == vnode_state::catching_up; }
 
 struct vnode_record {
   vnode_role role = vnode_role::owner;
   vnode_state state = vnode_state::unsure;
-  /// The highest counter that was given under replica id `self`. Counters outlive what they named: a dot used twice is
-  /// data loss.
+  /// `counter` is the highest one that was given under the replica id `self`. It outlives the vnode's data, because a
+  /// dot that is used twice loses a write.
   replica_id self = 0;
   uint64_t counter = 0;
-  /// Which of its two places in the store holds it.
+  /// Each vnode has two places in the store. True if its data is in the second one.
   bool in_second_place = false;
-  /// The other place may hold a part of a copy.
+  /// The other place may hold an unfinished copy.
   bool copying = false;
-  /// Dots that are no longer in the log because every owner has them (or was given up on): a replica that lacks one of
-  /// them cannot catch up from here, only be refilled.
+  /// Dots that were trimmed from the log, because every owner has them or was given up. A replica that lacks one of
+  /// them cannot catch up from this vnode, and needs a refill.
   dot_clock trimmed;
-  /// Temporary: when it came to be, by its node's wall clock. 0: not known.
+  /// Temporary: the time of its creation, by this node's wall clock. 0: not known.
   uint64_t since_ms = 0;
-  /// Temporary: the node was an owner, and what it had is kept until all owners of now have it, however long that
-  /// takes.
+  /// Temporary: the node is a former owner. Its data is kept, without a time limit, until all current owners have it.
   bool former = false;
   /// Owner: ring::since of its partition when it became complete.
   uint64_t epoch = 0;
-  /// copying: how far it is, encoded (messages/copy_progress.hpp). Empty: of no use to a process that has not begun it.
+  /// The progress of the copy, encoded (messages/copy_progress.hpp). Empty: a restarted process starts the copy again.
   std::string copied;
-  /// How often something of it has changed that its log does not tell of: it took the place of another, was repaired.
+  /// Counts the changes that the log does not show: replacements by a copy, and repairs by a scrub.
   uint64_t remade = 0;
-  /// Catching up after a crash of the machine, not with a copy. If complete: it has not met all other owners since.
+  /// The vnode catches up after a crash of the machine, or is complete but has not met all other owners since then.
   bool after_crash = false;
   vnode_losses losses{};
   dot_clock forgotten{}; ///< Writes of lost keys that another copy has to bring.
 
-  /// Where the data of vnode `id` is.
+  /// The place in the store that holds the data of vnode `id`.
   vnode_id place_of(vnode_id id) const { return in_second_place ? other_place(id) : id; }
 
   friend bool operator==(const vnode_record& a, const vnode_record& b) {

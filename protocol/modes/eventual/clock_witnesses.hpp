@@ -1,9 +1,9 @@
 // Owners that take part in a quorum read without reading (docs/internals/eventual.md, "Reads that miss the cache").
 //
-// A dot is in a clock if and only if its effect is in the state of its key. So two owners whose clocks are equal hold
-// the same, and one that would have to go to its disk for a digest tells a hash of its clock instead.
+// A dot is in a clock if and only if its effect is in the state of its key, so owners with equal clocks hold the same
+// data. An owner that would have to read its disk for a digest therefore sends a hash of its clock instead.
 //
-// Invariant: a clock counts only for the digest of an object that was read under the very same clock.
+// Invariant: a clock stands in for the digest of an object only if that object was read under an equal clock.
 #pragma once
 
 #include "base/types.hpp"
@@ -17,25 +17,25 @@
 
 namespace crema::protocol {
 
-/// Of one read. Clocks are given by their hashes.
+/// Compares the clocks that owners send for one read. Clocks are given by their hashes.
 class clock_witnesses {
 public:
   struct verdict {
     node_id node;
-    std::optional<uint64_t> digest; ///< Of what it holds. Nothing: it has to read after all.
+    std::optional<uint64_t> digest; ///< The digest of the node's object. Nothing: it has to read after all.
   };
 
   void on_clock(node_id from, uint64_t clock) { waiting_.emplace_back(from, clock); }
-  /// @param clock 0: it was not told. @param digest 0: there is no object.
+  /// @param clock 0: the answer had none. @param digest 0: there is no object.
   void on_object(uint64_t clock, uint64_t digest) { read_ = {clock, digest}; }
 
-  /// Of an owner that has told its clock, once an object is there. Each is given once.
+  /// The verdict on the next owner that has sent its clock, once an object has arrived. Each is returned once.
   std::optional<verdict> next() {
     if (!read_ || waiting_.empty())
       return std::nullopt;
     auto [node, clock] = waiting_.back();
     waiting_.pop_back();
-    // That a key is missing is not taken on one owner's word: its disk may have lost it.
+    // A missing key is not accepted from one owner alone, because its disk may have lost the key.
     auto same = (clock == read_->clock || planted(bug::clocks_not_compared)) && read_->digest != 0;
     return verdict{node, same ? std::optional{read_->digest} : std::nullopt};
   }
@@ -48,11 +48,11 @@ private:
   std::vector<std::pair<node_id, uint64_t>> waiting_;
 };
 
-/// Whether a coordinator asks for clocks. One that does not fit costs a round trip, as it does for missing keys, while
-/// an owner lags, or where a partition is written all the time.
+/// Decides whether a coordinator asks for clocks. A clock that does not match costs a round trip. That happens for
+/// missing keys, while an owner lags, and in a partition that is written all the time.
 class witness_record {
 public:
-  /// To be called once for each read. Now and then it is tried whatever the record.
+  /// Call once for each read. Some reads try clocks even after many mismatches, to notice when they match again.
   bool is_worth_trying() { return credit_ > 0 || ++untried_ % tried_every == 0; }
   void note(bool fitted) { credit_ = std::clamp(credit_ + (fitted ? 1 : -price), 0, credit_max); }
 

@@ -22,7 +22,7 @@ public:
     std::optional<std::string> leading{};
   };
 
-  /// @param joined the result of `read`. @param in_foreground the read may show only what its whole quorum holds.
+  /// @param joined the result of `read`. @param in_foreground the reply may show only what the whole quorum holds.
   verdict judge(std::string_view joined, const get_quorum& read, bool in_foreground, uint64_t now_ms);
   /// Call before a foreground repair is reported to `read`, which then joins the answers.
   void before_repair(const get_quorum& read);

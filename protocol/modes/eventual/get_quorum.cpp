@@ -82,7 +82,7 @@ void get_quorum::object_received(node_id from, std::string object, uint64_t /*di
   auto digest = digest_of(rule_, object);
   if (!digest || (rule_ == conflict_rule::crdt && !convergent::examine(object)))
     return failed(from, errc::storage_failure, out);
-  set_digest(*x, *digest); // It may have changed since the owner sent only that.
+  set_digest(*x, *digest); // The object may have changed since the owner sent its digest.
   x->object = std::move(object);
   x->has_object = true;
   advance(out);
@@ -115,15 +115,15 @@ void get_quorum::failed(node_id from, errc why, get_outbox& out) {
     x->reachable = x->awaited = false;
   auto given_up = x != nullptr && std::exchange(x->awaited, false);
   if (given_up)
-    x->reachable = true; // Then it has failed like any other.
+    x->reachable = true; // It then counts as a node that was asked and failed.
   if (x == nullptr || !x->usable() || (x->wanted != asked::nothing && !x->pending()))
-    return; // What has been answered stays answered.
+    return; // An answer stays valid if its node fails later.
   x->failed = true;
-  x->has_digest = false; // Only one whose object cannot be had: it does not count.
+  x->has_digest = false; // A digest does not count if its object cannot be fetched.
   if (!replied_) {
     if (why == errc::no_quorum || why == errc::incomplete || (!x->owner && why == errc::not_owner)) {
       take_fallback(out);
-      x = find(from); // The nodes may have moved.
+      x = find(from); // take_fallback() may have reallocated nodes_.
     }
     if (why == errc::behind && passes_over_behind_ && x->owner && !x->remote && required_local_ > 0)
       --required_local_;
@@ -155,7 +155,7 @@ void get_quorum::hedge(get_outbox& out) {
     ask(*x, asked::object, out);
   else if (std::none_of(nodes_.begin(), nodes_.end(), [](const node& o) { return o.has_object; }) &&
            std::count_if(nodes_.begin(), nodes_.end(), [](const node& o) { return o.usable(); }) > required_) {
-    // All were asked, and who was to give the object may be the straggler.
+    // No node is left to ask, and the one that was asked for the object may be the straggler.
     auto i = std::find_if(nodes_.begin(), nodes_.end(),
                           [](const node& o) { return o.usable() && o.wanted == asked::digest; });
     if (i != nodes_.end())
@@ -217,7 +217,7 @@ uint32_t get_quorum::answered() const {
   return static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.has_digest; }));
 }
 
-// -- Who ------------------------------------------------------------------------------------------------------------
+// -- Choosing nodes --
 
 get_quorum::node* get_quorum::find(node_id id) {
   auto i = std::find_if(nodes_.begin(), nodes_.end(), [id](const node& x) { return x.id == id; });
@@ -230,7 +230,7 @@ get_quorum::node* get_quorum::unasked() {
   return i == nodes_.end() ? nullptr : &*i;
 }
 
-/// What is not met if these nodes count; nothing is `needed` if all is.
+/// The first requirement that the nodes selected by `counts` do not meet. `needed` is 0 if they meet all.
 template <class Predicate>
 shortfall get_quorum::missing(Predicate counts) const {
   uint32_t all = 0, owners = 0, local = 0;
@@ -247,7 +247,7 @@ shortfall get_quorum::missing(Predicate counts) const {
   return owners < required_owners_ ? shortfall{required_owners_, owners, true} : shortfall{};
 }
 
-/// In place of a node that cannot be had; asked when there is nobody better.
+/// Adds a fallback in place of an unavailable node. It is asked only when no owner is left to ask.
 bool get_quorum::take_fallback(get_outbox& out) {
   auto id = out.next_fallback();
   if (id) {
@@ -284,24 +284,24 @@ void get_quorum::ask(node& x, asked what, get_outbox& out) {
     out.send_digest(x.id);
 }
 
-/// Who was to give the object failed, and all others were asked for digests: one of them has to give it.
+/// Asks another node for the object, after the first one has failed and all others were asked only for digests.
 void get_quorum::ask_another_for_object(get_outbox& out) {
   if (what_is_wanted() == asked::digest)
     return;
   auto i = std::find_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.has_digest; });
-  if (i == nodes_.end()) // Rather one that has shown that it answers.
+  if (i == nodes_.end()) // A node that has already answered is preferred.
     i = std::find_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.usable(); });
   if (i != nodes_.end() && !i->has_object)
-    ask(*i, asked::object, out); // Else the first that arrives is asked.
+    ask(*i, asked::object, out); // If no node is usable, the next one to be linked is asked.
 }
 
-/// Of one node more: a digest, if somebody is asked for the object who may give it.
+/// The request for one more node: a digest if a usable node has been asked for the object, and else the object.
 get_quorum::asked get_quorum::what_is_wanted() const {
   auto gives_object = [](const node& x) { return x.usable() && x.wanted == asked::object; };
   return std::any_of(nodes_.begin(), nodes_.end(), gives_object) ? asked::digest : asked::object;
 }
 
-// -- What -----------------------------------------------------------------------------------------------------------
+// -- Comparing answers --
 
 bool get_quorum::digests_agree() const {
   const node* first = nullptr;
@@ -326,7 +326,7 @@ void get_quorum::set_digest(node& x, uint64_t digest) {
 
 /// Reads the newest value again if all its holders were asked before an owner reported no object. A tombstone is
 /// collected only once every owner has it, so a value that survives this was not deleted.
-/// @returns false while the reply has to wait for that, which it does even after a hedge.
+/// @returns false while the reply has to wait for that second read, which it does even after a hedge.
 bool get_quorum::confirm_value(get_outbox& out) {
   if (std::any_of(nodes_.begin(), nodes_.end(), std::mem_fn(&node::is_read_again)))
     return false;
@@ -371,12 +371,12 @@ void get_quorum::advance(get_outbox& out) {
   reply(joined(), out);
 }
 
-/// Does the node hold all that was read? Fallbacks are not repaired; they are taken as they are.
+/// True if the node holds the join of all answers. A fallback is never repaired, so any answer of it counts.
 bool get_quorum::holds(const node& x, uint64_t whole) const {
   return x.has_digest && (!x.owner || (object_of(x) != nullptr && x.digest == whole));
 }
 
-/// Replies once enough nodes hold all that was read; until then those that lack something are repaired.
+/// Replies once enough nodes hold the join of all answers, and repairs the stale ones until then.
 void get_quorum::reply_held(get_outbox& out) {
   auto whole = joined();
   auto digest = *digest_of(rule_, whole);
@@ -392,7 +392,7 @@ void get_quorum::repaired(node_id stale, node_id source, bool done, get_outbox& 
   if (to == nullptr || from == nullptr || replied_)
     return;
   if (!done) {
-    to->has_digest = to->has_object = false; // It is asked no more, and what it said does not count.
+    to->has_digest = to->has_object = false; // The node is not asked again, and its answer no longer counts.
     to->failed = false;
     return failed(stale, errc::no_quorum, out);
   }
@@ -439,9 +439,9 @@ std::string get_quorum::joined() const {
   return result;
 }
 
-// -- Repair ---------------------------------------------------------------------------------------------------------
+// -- Read repair --
 
-/// Compares what is known by now, after the reply and after every later answer.
+/// Repairs the owners that the answers so far show to be stale. Runs after the reply and after each later answer.
 void get_quorum::repair(get_outbox& out) {
   if (repairs_ == read_repair::none || !(replied_object_ || repairing_) || digests_agree())
     return;
@@ -453,7 +453,7 @@ void get_quorum::repair(get_outbox& out) {
     if (x.wanted != asked::object)
       ask(x, asked::object, out);
   }
-  // Each may know that a sibling of the others has been replaced. An lww object is beaten or not, whoever else comes.
+  // Siblings wait for all objects, since any may replace a sibling. A losing lww object is stale in any case.
   if (incomplete && rule_ != conflict_rule::lww)
     return;
   auto whole = digest_of(rule_, joined());
@@ -463,7 +463,7 @@ void get_quorum::repair(get_outbox& out) {
 }
 
 void get_quorum::repair_owner(const node& stale, uint64_t whole, get_outbox& out) {
-  const node* best = nullptr; // Has everything; or at least all that `stale` lacks.
+  const node* best = nullptr; // A source that makes `stale` complete, if possible one that is complete itself.
   for (const auto& x : nodes_)
     if (object_of(x) != nullptr && digest_after(stale, x) == whole && (best == nullptr || best->digest != whole))
       best = &x;
@@ -481,14 +481,14 @@ void get_quorum::repair_once(const node& stale, const node& source, get_outbox& 
     const auto& earlier = *find(from);
     if (from == source.id ||
         (object_of(earlier) != nullptr && digest_after(stale, earlier) == digest_after(stale, source)))
-      return; // From this one, or from one that had the same to give.
+      return; // A repair from this source, or from an equivalent one, has been requested.
   }
   repaired_.emplace_back(stale.id, source.id);
   out.repair(stale.id, source.id);
 }
 
-/// The object that `x` has, if it is known. Owners of one lww digest have one object; siblings of one digest may differ
-/// in what they know to be replaced.
+/// The object of `x`, or null if it is not known. Equal lww digests mean equal objects. Sibling objects with equal
+/// digests may still differ in the dots that they know to be replaced.
 const std::string* get_quorum::object_of(const node& x) const {
   if (x.has_object || !x.has_digest)
     return x.has_object ? &x.object : nullptr;

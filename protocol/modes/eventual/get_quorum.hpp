@@ -1,19 +1,17 @@
-// Decides what one coordinated read returns (Dynamo §4.5): the object from the nearest owner, digests from R-1 others.
-// If all agree, that is the answer; if not, the full objects are fetched, joined and answered, and the owners that
-// lacked something are repaired. A straggler is replaced by another before the deadline (hedging), and answers that
-// come after the reply are used for repair. An owner that cannot be had is replaced by the next fallback (sloppy
-// quorum, Dynamo §4.6): it is asked when there are not enough owners, counts for R but not for PR, and may hold what an
-// owner is to be repaired with; it is never repaired itself.
+// Decides what one coordinated read returns (Dynamo §4.5). The nearest owner is asked for the object, and R-1 others
+// for digests. If they differ, all objects are fetched and joined, and the stale owners are repaired. A straggler is
+// replaced by another owner before the deadline (hedging), and answers after the reply are still used for read repair.
+// An unavailable owner is replaced by the next fallback (sloppy quorum, Dynamo §4.6). A fallback is asked only when too
+// few owners are left, and counts for R but not for PR. It can be the source of a read repair, but never the target.
 //
-// Repair is done in the background, after the reply. In the foreground the reply waits until R nodes hold what it says:
-// then no later quorum read (R + R > N) returns anything older. Fallbacks, which are not repaired, count all the same;
-// with PR the owners among them must hold it.
+// Background read repair follows the reply. With foreground read repair, the reply waits until R nodes hold its value,
+// so that no later quorum read (R + R > N) returns an older one. Fallbacks count as holding it, except for PR.
 //
 // An owner without an lww object may have collected a tombstone since another node answered with the deleted value. So
 // that value is returned only if a node that is asked afterwards still has it.
 //
-// An owner that is awaited, since its link is only being made, is asked as soon as it is there. It has no fallback:
-// that would know nothing of what the owner has.
+// An *awaited* owner is one whose link is still being set up. It is asked as soon as it is linked, and gets no
+// fallback, because a fallback would have none of its data.
 //
 // In a local quorum the owners in other zones are *spare*. They are asked only once the zone cannot make the quorum,
 // and never count as local owners.
@@ -32,7 +30,7 @@
 
 namespace crema::protocol {
 
-/// What a get_quorum makes its shell do, in the order of the calls.
+/// The effects of a get_quorum, to be performed in the order of the calls.
 class get_outbox {
 public:
   virtual ~get_outbox() = default;
@@ -47,8 +45,7 @@ public:
   virtual std::optional<node_id> next_fallback() = 0;
   /// Answer the client: `missing` says what was not met, for the reason `why`.
   virtual void reply_failed(errc why, const shortfall& missing) = 0;
-  /// `stale` lacks something of this key that `source` has: catch-up of one key. In the foreground, repaired() is to
-  /// tell how it ended.
+  /// Repair the key on `stale` from `source`. After a foreground repair, the caller reports the result to repaired().
   virtual void repair(node_id stale, node_id source) = 0;
 };
 
@@ -69,38 +66,35 @@ public:
   /// To be called before start().
   /// @param passes_over_behind a remote owner may replace a local one that lacks what the client's session has seen.
   void set_zone(const zone_demand& zone, bool passes_over_behind = false);
-  /// Fewer nodes than required are reachable or awaited: reply_failed(no_quorum), and nothing is sent. To be called
-  /// once.
+  /// Call once. If too few nodes are reachable or awaited, the read fails as no_quorum and nothing is sent.
   void start(get_outbox& out);
-  /// The answer to send_get. `object`: encoded, expanded, or empty; a malformed one is a storage_failure of its owner.
-  /// What differs is judged by the object itself; `digest` is what its owner says of it.
+  /// The answer to send_get. A malformed object counts as a storage_failure of its sender.
+  /// @param object encoded and expanded, or empty. @param digest is ignored: it is computed from the object.
   void object_received(node_id from, std::string object, uint64_t digest, get_outbox& out);
   /// The answer to send_digest.
   void digest_received(node_id from, uint64_t digest, get_outbox& out);
-  /// A node that was awaited is reachable.
+  /// An awaited node has been linked.
   void arrived(node_id from, get_outbox& out);
-  /// A node answered with an error, or was lost or is awaited no more (no_quorum): another reachable one is asked, an
-  /// owner if there is one left; with too few left the read fails (`why`; no_quorum also if it is `incomplete`). What
-  /// the node says later is ignored.
+  /// A node has answered with an error, or (no_quorum) is lost or no longer awaited. Its later answers are ignored.
+  /// Another node is asked, an owner if possible. If too few are left, the read fails with `why`, except that
+  /// `incomplete` is reported as no_quorum.
   void failed(node_id from, errc why, get_outbox& out);
-  /// Some time (the shell's choice, well before the deadline) has passed: ask an owner that was not asked yet, if one
-  /// is left, in place of those that have not answered; at most one per call. From now on the objects of `required`
-  /// owners are enough, even if another one has a digest that differs and its object is still to come.
+  /// Asks at most one more node, because an answer is late. The caller chooses the time, well before the deadline. From
+  /// now on `required` objects suffice, even if another node has sent a different digest and not yet its object.
   void hedge(get_outbox& out);
   /// A read that needs N answers has no owner left to hedge with. Once some node has answered, fallbacks replace the
   /// silent owners that are stragglers. @returns true if a later call may replace another one.
   bool replace_stragglers(const std::function<bool(node_id)>& is_straggler, get_outbox& out);
-  /// A repair in the foreground has ended: `stale` holds what `source` had, or it failed, and `stale` does not count
-  /// any more.
+  /// A foreground repair has ended. If it is `done`, `stale` holds what `source` had. Otherwise it no longer counts.
   void repaired(node_id stale, node_id source, bool done, get_outbox& out);
-  /// timeout, if not replied yet.
+  /// Fails the read as a timeout, unless it has been answered.
   void deadline_passed(get_outbox& out);
 
-  /// Would hedge() ask an owner?
+  /// True if hedge() would ask an owner.
   bool has_owner_to_ask() const;
 
   bool replied() const { return replied_; }
-  /// Replied, and nothing more is expected from anyone.
+  /// True once the reply is sent and no answer is outstanding.
   bool done() const;
   uint32_t required() const { return required_; }
   uint32_t answered() const;
@@ -116,14 +110,14 @@ private:
   enum class asked : uint8_t { nothing, digest, object };
   struct node {
     node_id id;
-    bool owner = true; // Else a fallback.
+    bool owner = true; // False: a fallback.
     bool remote = false, spare = false;
     bool reachable = false;
-    bool awaited = false;          // Then not reachable.
-    asked wanted = asked::nothing; // The most it was asked for.
+    bool awaited = false;          // Implies !reachable.
+    asked wanted = asked::nothing; // The largest request that was sent to it.
     bool has_digest = false;
-    bool has_object = false;      // Then has_digest as well.
-    bool failed = false;          // For good; then neither of the above.
+    bool has_object = false;      // Implies has_digest.
+    bool failed = false;          // Final. Implies neither has_digest nor has_object.
     bool may_be_outdated = false; // It was last asked before an owner answered that it has no object.
     uint64_t digest = 0;
     std::string object;
@@ -172,7 +166,7 @@ private:
   bool hedged_ = false;
   bool replied_ = false;
   bool replied_object_ = false;
-  bool repairing_ = false;                            // In the foreground: the reply waits.
+  bool repairing_ = false;                            // The reply waits for a foreground repair.
   std::vector<std::pair<node_id, node_id>> repaired_; // (stale, source) as emitted; most reads repair nothing.
 };
 

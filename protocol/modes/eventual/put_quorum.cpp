@@ -51,7 +51,7 @@ void put_quorum::take_fallbacks(put_outbox& out) {
     take_fallback(out);
 }
 
-/// A quorum that needs local owners gains nothing from remote ones.
+/// Lets remote owners count if the zone cannot make the quorum, unless the missing ones have to be local owners.
 void put_quorum::leave_zone_if_short(put_outbox& out) {
   if (!zone_.stays && !other_zone_.stays)
     return;
@@ -113,8 +113,8 @@ void put_quorum::rebase(const write_set& owners, const write_set& others, put_ou
   take_fallbacks(out);
 }
 
-/// The first that has not said that it is ahead; else the one that is the least ahead: what it gives is the least of a
-/// surprise to the others. Spare owners come last. Null: there is none.
+/// The first idle node that has not reported its clock as ahead. Otherwise the one that is least ahead, because other
+/// owners are most likely to accept its timestamp. Spare owners come last. Null: there is none.
 put_quorum::node* put_quorum::best_dot_source() {
   auto place = [this](const node& x) { return std::pair{is_spare(x), x.ahead}; };
   node* best = nullptr;
@@ -132,7 +132,7 @@ void put_quorum::ask_dot_source(put_outbox& out) {
     return held_ ? void() : fail(errc::no_quorum, out);
   }
   auto* best = best_dot_source();
-  // Owners that refused to give still take the delta: one node more has to.
+  // Only spare owners or none can give the dot, so add a fallback. Owners that refused it still take the delta.
   if (best == nullptr || is_spare(*best)) {
     take_fallback(out);
     best = best_dot_source();
@@ -161,12 +161,12 @@ void put_quorum::dot_given(node_id from, timestamp time, bool durable, put_outbo
   limit_ = beyond_any_time_ ? time_unknown - 1
                             : time + std::min(UINT64_MAX - time, from_micros(hybrid_clock::default_drift_max.count()));
   if (std::exchange(asked_before_, false))
-    dot_source.what = dot_source.former ? state::failed : state::idle; // It is asked like the others.
+    dot_source.what = dot_source.former ? state::failed : state::idle; // Its ack is for the old ring, so it is void.
   else if (durable)
     dot_source.what = state::acked;
-  // Even after the reply (a timeout, say): the write happened, and the sooner every owner has it the better.
+  // The deltas are sent even after a reply such as a timeout: the write has happened, and all owners should get it.
   send_deltas(out);
-  check_reachable(out); // By a newer ring there may be too few of them by now.
+  check_reachable(out); // A newer ring may have left too few reachable nodes.
 }
 
 void put_quorum::acked(node_id from, timestamp newer, put_outbox& out) {
@@ -174,7 +174,7 @@ void put_quorum::acked(node_id from, timestamp newer, put_outbox& out) {
   if (planted(bug::ack_counted_twice) && x != nullptr && x->what == state::acked)
     for (auto& y : nodes_)
       x = y.what == state::waiting ? &y : x;
-  // Before there is a dot there is nothing to acknowledge. One given up as lost that did write counts.
+  // There is nothing to acknowledge before the dot exists. A late ack from a node that was given up still counts.
   if (x == nullptr || !has_dot_ || (x->what != state::waiting && x->what != state::failed))
     return;
   x->what = state::acked;
@@ -195,7 +195,7 @@ void put_quorum::refused(node_id from, errc why, put_outbox& out) {
       take_fallback(out);
     return check_reachable(out);
   }
-  // Only the dot source is waiting then: it wrote nothing, so nothing was written anywhere.
+  // Without a dot, only the dot source can have refused. It wrote nothing, so no node has the write.
   if (!passes_on || replied_) {
     x->what = state::failed;
     return fail(why, out);
@@ -213,7 +213,7 @@ void put_quorum::ahead(node_id from, timestamp next, put_outbox& out) {
     return refused(from, errc::clock_skew, out);
   if (from != dot_source.id || dot_source.what != state::waiting)
     return;
-  dot_source.what = dot_source.former ? state::failed : state::idle; // It gets the delta like any other.
+  dot_source.what = dot_source.former ? state::failed : state::idle; // It still gets the delta.
   dot_source.ahead = std::max<timestamp>(next, 1);
   ask_dot_source(out);
 }
@@ -250,7 +250,7 @@ void put_quorum::deadline_passed(put_outbox& out) {
   auto acked = [](const node& x) { return x.what == state::acked; };
   auto newer = [](const node& x) { return x.what == state::acked && x.newer != 0 && x.newer != time_unknown; };
   if (!replied_ && missing(acked).needed == 0 && std::none_of(nodes_.begin(), nodes_.end(), newer)) {
-    replied_ = true; // Those who could have told of something newer stay silent.
+    replied_ = true; // The quorum is met, and the nodes that might report a newer write have not answered.
     return out.reply_written();
   }
   fail(held_ || planted(bug::refusal_written) ? errc::no_quorum : errc::timeout, out);
@@ -279,7 +279,7 @@ uint32_t put_quorum::count(state what) const {
       std::count_if(nodes_.begin(), nodes_.end(), [what](const node& x) { return x.what == what; }));
 }
 
-/// What is not met if these nodes count; nothing is `needed` if all is.
+/// The first requirement that the nodes selected by `counts` do not meet. `needed` is 0 if they meet all.
 template <class Predicate>
 shortfall put_quorum::missing(Predicate counts) const {
   uint32_t first = 0, owners = 0, local_owners = 0, second = 0, others = 0, local_others = 0;
@@ -306,14 +306,14 @@ shortfall put_quorum::missing(Predicate counts) const {
   return others < required_other_owners_ ? shortfall{required_other_owners_, others, true, true} : shortfall{};
 }
 
-/// A former dot source that has had its say is not found: it is never asked again, unless as a fallback.
+/// Skips a dot source of an older ring that has answered or failed. That node can return only as a fallback.
 put_quorum::node* put_quorum::find(node_id id) {
   auto i = std::find_if(nodes_.begin(), nodes_.end(),
                         [id](const node& x) { return x.id == id && !(x.former && x.what == state::failed); });
   return i == nodes_.end() ? nullptr : &*i;
 }
 
-/// In place of a node that cannot be had; asked at once if there is something to give it.
+/// Adds a fallback in place of an unavailable node, and sends it the delta at once if that exists.
 void put_quorum::take_fallback(put_outbox& out) {
   auto id = out.next_fallback();
   if (!id)
@@ -327,7 +327,7 @@ void put_quorum::fail(errc why, put_outbox& out) {
   if (replied_ && !planted(bug::replies_twice))
     return;
   replied_ = true;
-  if (second_round_ && why != errc::timeout) // The first one was written.
+  if (second_round_ && why != errc::timeout) // The first round has written the value.
     why = errc::unknown_outcome;
   auto lacks = missing(
       [why](const node& x) { return x.what == state::acked || (why == errc::no_quorum && x.what == state::idle); });
@@ -345,7 +345,8 @@ void put_quorum::check_acked(put_outbox& out) {
   auto acked = [](const node& x) { return x.what == state::acked; };
   if (replied_ || missing(acked).needed > 0)
     return;
-  // What a quorum without those too far ahead does not know of was not acknowledged, or they were a quorum.
+  // Ignore owners whose timestamps are too far ahead, unless the quorum needs them. A write that a quorum of the others
+  // does not know was never acknowledged.
   auto counts = [&](const node& x) { return acked(x) && !too_far(x); };
   auto may_count = [&](const node& x) { return counts(x) || may_ack(x); };
   auto far = missing(counts).needed > 0;
@@ -373,7 +374,7 @@ void put_quorum::write_again(timestamp after, put_outbox& out) {
       x.what = state::idle;
   if (!far)
     return ask_dot_source(out);
-  any_time_ = true; // It is the one that can give such a time, whatever its clock says.
+  any_time_ = true; // Only the holder can give a later timestamp, so it must do so although its clock is ahead.
   ask(holder, out);
 }
 
@@ -383,7 +384,7 @@ void put_quorum::check_reachable(put_outbox& out) {
   if (missing([](const node& x) { return x.what == state::acked || may_ack(x); }).needed > 0)
     fail(errc::unknown_outcome, out);
   else
-    check_acked(out); // Those that are left may be all there will be.
+    check_acked(out); // The acks so far may suffice if no further node can answer.
 }
 
 } // namespace crema::protocol

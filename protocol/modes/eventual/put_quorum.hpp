@@ -6,16 +6,16 @@
 //                    ▲                        │                                lost)
 //                    └── a newer one was met ─┘ once
 //
-// With clocks that differ a new write may be older than one that was acknowledged before (lww buckets). Whoever holds
-// the newer one says so with its acknowledgement, and the value is written once more, with a later time and under a dot
-// of its own (docs/internals/eventual.md, "Later writes win"). What lies so far ahead that others would refuse to go
-// beyond it is left to those who hold it: their acknowledgements do not count while there are enough of others.
+// In lww buckets, clock skew can give a new write an older timestamp than one that was already acknowledged. An owner
+// that holds the newer write reports its timestamp with the ack. A second round then writes the value again, with a
+// later timestamp and a new dot (docs/internals/eventual.md, "Later writes win"). If the reported timestamp is so far
+// ahead that other nodes would refuse a later one, that ack is ignored as long as the others can make the quorum.
 //
-// An owner that cannot be had is replaced by the next fallback (sloppy quorum, Dynamo §4.6), which counts for W like
-// any other, but not for PW. In a strict bucket there are no fallbacks.
+// An unavailable owner is replaced by the next fallback (sloppy quorum, Dynamo §4.6), which counts for W but not for
+// PW. A strict bucket has no fallbacks.
 //
-// An owner that is awaited, since its link is only being made, has no fallback: if there are not enough without it,
-// nothing is asked, or what has been written is not answered, before it is there or given up.
+// An *awaited* owner is one whose link is still being set up. It gets no fallback. If the quorum needs it, the write or
+// its reply waits until the owner is linked or given up.
 //
 // In a local quorum the owners in other zones are *spare*: they get the delta if their link has room, but have no
 // fallback and are not waited for. They count only once the zone cannot make the quorum, and never as local owners.
@@ -31,13 +31,13 @@
 
 namespace crema::protocol {
 
-/// What a put_quorum makes its shell do, in the order of the calls.
+/// The effects of a put_quorum, to be performed in the order of the calls.
 class put_outbox {
 public:
   virtual ~put_outbox() = default;
-  /// Ask `to` to give the write a dot and a time later than `after`, apply it and return the delta. `after` is 0 in the
-  /// first round. The second begins with the first call that has another one: what was asked before is of no interest
-  /// any more. `any_time`: even if its clock is ahead.
+  /// Ask `to` to give the write a dot and a time later than `after`, to apply it, and to return the delta.
+  /// @param after 0 in the first round. Another value begins the second round, which voids all earlier requests.
+  /// @param any_time give the dot even if the node's clock is ahead.
   virtual void send_put(node_id to, timestamp after, bool any_time) = 0;
   /// Send the delta (known since the dot was given) to `to`.
   virtual void send_delta(node_id to) = 0;
@@ -52,7 +52,7 @@ public:
   virtual void reply_failed(errc why, const shortfall& missing) = 0;
 };
 
-/// Of whom a write needs a quorum.
+/// A set of owners of which a write needs a quorum.
 struct write_set {
   std::vector<node_id> nodes;
   std::vector<bool> reachable;    ///< Whether nodes[i] is believed up; same size.
@@ -62,8 +62,8 @@ struct write_set {
   zone_demand zone{};
 };
 
-/// While owners change (docs/internals/membership.md) a write needs a quorum of two sets of nodes. Those that are only
-/// in the second one get the delta, and give no dots; a fallback counts for both.
+/// While owners change (docs/internals/membership.md), a write needs a second quorum, of the next or former owners.
+/// Nodes that are only in that second set get the delta, but give no dots. A fallback counts for both sets.
 ///
 /// Invariant: over its lifetime exactly one reply, whatever the order, loss or repetition of events.
 class put_quorum {
@@ -76,53 +76,51 @@ public:
   put_quorum(std::vector<node_id> owners, const std::vector<bool>& reachable, uint32_t required,
              uint32_t required_owners = 0)
       : put_quorum({std::move(owners), reachable, required, required_owners}, {}) {}
-  /// @param others of whom a quorum is needed too; no nodes: of nobody.
+  /// @param others the next or former owners, which need a second quorum. Without nodes there is no second quorum.
   /// @pre for both, if it has nodes: 1 <= required <= nodes.size(), required_owners <= required
   put_quorum(const write_set& owners, const write_set& others);
 
-  /// Every node takes writes with any time (protocol/data/hybrid_clock.hpp). Then the second round goes beyond whatever
-  /// was told, and nobody is left out. To be called before start().
+  /// Declares that all nodes accept any timestamp (protocol/data/hybrid_clock.hpp), so that no ack is ignored for being
+  /// too far ahead. Call it before start().
   void go_beyond_any_time() { beyond_any_time_ = true; }
-  /// Fewer reachable nodes than required: reply_failed(no_quorum), and nothing is sent. Else the first reachable owner,
-  /// or with none the first fallback, is asked for the dot. To be called once.
+  /// Call once. Asks the first reachable owner for the dot, or else the first fallback. If too few nodes are reachable
+  /// or awaited, the write fails as no_quorum and nothing is sent.
   void start(put_outbox& out);
   /// The dot source gave the dot: every other node gets the delta, even if the reply was given already.
   /// `durable`: the dot source has it on disk as the bucket demands, which counts as its acknowledgement.
   void dot_given(node_id from, timestamp time, bool durable, put_outbox& out);
   /// A node has the write on disk as the bucket demands. Counted once per node and round.
-  /// @param newer the time of a write of the key that it holds and that wins over this one; 0: there is none;
-  /// time_unknown: it has not got all, and does not count while there are enough of others.
+  /// @param newer the timestamp of a stored write of the key that wins over this one; 0: there is none. time_unknown:
+  /// the node cannot tell, and its ack is ignored as long as the others can make the quorum.
   void acked(node_id from, timestamp newer, put_outbox& out);
-  /// A node refused (`why` as it said). A dot source that refuses wrote nothing: its reason is the reply, except in the
-  /// second round, where it is unknown_outcome. One that is `incomplete` gives no dots; the next is asked, and it gets
-  /// the delta like the others.
+  /// A node has refused. A dot source that refuses has written nothing. If it is `incomplete`, full or on another ring,
+  /// the next node is asked for the dot. Any other reason becomes the reply, or unknown_outcome in the second round.
   void refused(node_id from, errc why, put_outbox& out);
-  /// The dot source's clock is ahead: it would have named the write no earlier than `next`, and wrote nothing. The next
-  /// reachable node is asked. If all have said so, the one that is least ahead is asked to give at any time.
+  /// The dot source has written nothing, because its clock is ahead: its timestamp would be at least `next`. The next
+  /// reachable node is asked. If all are ahead, the one that is least ahead is asked again with `any_time`.
   void ahead(node_id from, timestamp next, put_outbox& out);
-  /// A node was lost (link down, believed dead), or is awaited no more. The dot source, before it gave the dot:
-  /// unknown_outcome. Else unknown_outcome as soon as `required` can no longer be reached; no_quorum, if nobody was
-  /// asked yet. A node lost before the dot is not sent the delta.
+  /// A node is lost (link down, or believed dead), or is no longer awaited. The write fails as unknown_outcome if that
+  /// is the dot source before its answer, or once the quorum is out of reach; as no_quorum if no node was asked yet. A
+  /// node that is lost before the dot exists is not sent the delta.
   void lost(node_id from, put_outbox& out);
-  /// A node that was awaited is reachable: it is an owner like the others from now on.
+  /// An awaited node has been linked.
   void arrived(node_id from, put_outbox& out);
-  /// The deadline has passed: timeout, if not replied yet; no_quorum, if nobody was asked.
+  /// Fails an unanswered write as a timeout, or as no_quorum if no node was asked.
   void deadline_passed(put_outbox& out);
-  /// The owners have changed. Everybody is asked to take the delta now, and what was acknowledged before does not
-  /// count; without a dot yet, whoever was asked for it may still give it (or refuse as stale_epoch: then another one
-  /// is asked). Not after the reply.
+  /// The owners have changed. Earlier acks are void, and all owners get the delta again. If there is no dot yet, the
+  /// dot source may still give it, or refuse as stale_epoch so that another is asked. Does nothing after the reply.
   void rebase(const write_set& owners, const write_set& others, put_outbox& out);
 
   bool replied() const { return replied_; }
-  /// Replied, and nothing more is expected from anyone.
+  /// True once the reply is sent and no answer is outstanding.
   bool done() const;
-  /// The same, apart from spare owners.
+  /// As done(), but does not wait for spare owners.
   bool done_nearby() const;
   bool is_spare(node_id id) const;
   bool has_dot() const { return has_dot_; }
   uint32_t acks() const;
   uint32_t fallback_acks() const;
-  /// A newer write was met, and the value written again.
+  /// True if an owner had a newer write, so that the value is written again.
   bool second_round() const { return second_round_; }
 
 private:
@@ -131,12 +129,12 @@ private:
     node_id id;
     state what;
     bool owner = true;
-    bool other = false;  // One of the second set. Neither: a fallback.
-    bool former = false; // Asked for a dot before a change, after which it is none of all these.
-    bool gives = true;   // It has not refused to give a dot.
-    bool remote_owner = false, remote_other = false; // In another zone, by the table of that set.
-    timestamp ahead = 0;                             // What it said in ahead(); 0: nothing.
-    timestamp newer = 0;                             // What it said in acked(), in the first round.
+    bool other = false;                              // In the second set.
+    bool former = false;                             // The dot source of an older ring, which is in neither set now.
+    bool gives = true;                               // It has not refused to give a dot.
+    bool remote_owner = false, remote_other = false; // In another zone, according to each set's zone_demand.
+    timestamp ahead = 0;                             // As reported to ahead(); 0: none.
+    timestamp newer = 0;                             // As reported to acked() in the first round.
 
     bool fallback() const { return !owner && !other && !former; }
   };
@@ -167,18 +165,18 @@ private:
   std::vector<node> nodes_; // Owners, the second set, then the fallbacks that were taken.
   uint32_t required_ = 0;
   uint32_t required_owners_ = 0;
-  uint32_t required_others_ = 0;       // Of the second set; 0: there is none.
-  uint32_t required_other_owners_ = 0; // And fallbacks do not count.
+  uint32_t required_others_ = 0;       // W of the second set; 0: there is no second set.
+  uint32_t required_other_owners_ = 0; // PW of the second set.
   uint32_t dot_source_ = 0;            // Index into nodes_.
   zone_demand zone_, other_zone_;
   bool any_time_ = false;
   bool beyond_any_time_ = false;
-  timestamp limit_ = 0; // In the first round: what is newer than this, no other node can be asked to go beyond.
-  timestamp after_ = 0; // Of the second round.
-  bool held_ = false;   // Nobody is asked for the dot before somebody arrives.
+  timestamp limit_ = 0; // In the first round, a reported timestamp above this is too far ahead.
+  timestamp after_ = 0; // The timestamp that the second round must exceed.
+  bool held_ = false;   // The request for the dot waits for an awaited owner.
   bool second_round_ = false;
   bool has_dot_ = false;
-  bool asked_before_ = false; // The dot source, by an older ring.
+  bool asked_before_ = false; // The dot source was asked under an older ring.
   bool replied_ = false;
 };
 
