@@ -49,7 +49,7 @@ void recover_from_copies(ring_manager_self self) {
   auto unnamed = protocol::lacks_named_majority(st.ring(), st.state.directories);
   if (!std::exchange(st.directories.majority_unnamed, unnamed) && unnamed)
     st.env->log->warn("{}", cure_of_new_directories);
-  // Epoch 1 names no directories. It is left only when a change is wanted, because the file counts until then.
+  // Epoch 1 names no directories. It is left only for a wanted change, as the configuration file applies until then.
   auto first_change_failed = st.ring().epoch == 1 && st.orders.lacked_majority();
   if (!(unnamed || first_change_failed) || !all_know_this_epoch(st))
     return;
@@ -60,7 +60,7 @@ void recover_from_copies(ring_manager_self self) {
   if (const auto* plan = std::get_if<protocol::topology_plan>(&result)) {
     st.env->log->info("all members are here, and their copies were made after orderly stops: epoch {} admits them",
                       plan->after.epoch);
-    if (st.agreed->force(plan->after.epoch, protocol::encode_ring(plan->after), st)) // Else persist() has logged why.
+    if (st.agreed->force(plan->after.epoch, protocol::encode_ring(plan->after), st)) // persist() logs a failure.
       st.directories.majority_unnamed = false;
   }
 }

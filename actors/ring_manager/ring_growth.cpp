@@ -1,4 +1,4 @@
-// The ring manager of a cluster that `crema serve` has founded lets waiting nodes in by itself.
+// In a cluster that `crema serve` has founded, the ring manager admits waiting nodes without an operator's plan.
 #include "actors/ring_manager/ring_manager_state.hpp"
 #include "protocol/topology/topology_growth.hpp"
 

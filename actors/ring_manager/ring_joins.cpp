@@ -15,7 +15,7 @@ namespace crema {
 
 namespace {
 
-/// So that every member shows the waiting node, and can plan to let it in. Only the member that it asks answers it.
+/// Forwards a join request, so that every member can show and admit the node. Only the first receiver answers the node.
 void pass_on_join(ring_manager_self self, join_request x) {
   const auto& peers = self->state.peers;
   if (std::any_of(peers.begin(), peers.end(),
@@ -52,7 +52,7 @@ std::string vouch_for_copies(const ring_manager_state& st) {
 caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) {
   auto& st = self->state;
   auto ring = st.env->shared->addresses.in(st.ring());
-  ring.origin = st.env->origin; // In epoch 1 it does not say.
+  ring.origin = st.env->origin; // The ring of epoch 1 has no origin.
   auto refuse = [&](errc code, const std::string& why) {
     st.env->log->error("refused a node that wants to join: {}", why);
     return make_errc(code, why);
@@ -107,7 +107,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
     answer.copies = vouch_for_copies(st);
   }
   auto has_moved = x.directory != 0 && member->directory == x.directory; // The node stopped during its join.
-  auto only_asks = x.peer_port == 0;                                     // The member looks for the others.
+  auto only_asks = x.peer_port == 0;                                     // The member only wants the others' addresses.
   if (!has_moved && !only_asks && (member->host != x.host || member->peer_port != x.peer_port))
     return refuse(errc::not_owner,
                   fmt::format("{} is the name of a member already, at {}:{}: give the new node another name, or let it "

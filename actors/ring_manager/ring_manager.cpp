@@ -1,9 +1,9 @@
-// The newest ring: has the next one agreed on, keeps it on disk, and tells everybody (docs/internals/membership.md).
+// Stores the newest ring, publishes it, and takes part in agreeing on the next one (docs/internals/membership.md).
 //
 //   decided ──▶ on disk ──▶ replicas ──▶ (all refuse older requests) ──▶ all others, peers by heartbeat
 //
-// What nodes tell of their progress comes in through handoff (of this one) and gossiper (of peers); the member with the
-// lowest id that is up proposes the step that follows from it.
+// Progress reports come from the handoff actor for this node, and from the gossiper for peers. The live member with the
+// lowest id proposes the next step of a topology change.
 #include "actors/ring_manager/ring_manager_state.hpp"
 
 #include "config/json_text.hpp"
@@ -42,7 +42,7 @@ ring_message to_wire(node_id from, uint16_t version, const agreement_message& m)
   return x;
 }
 
-/// @returns nothing if it says what no version known here says.
+/// @returns nothing if the kind of the message or of its answer is unknown to this release.
 std::optional<agreement_message> from_wire(const ring_message& x) {
   if (x.what > static_cast<uint8_t>(agreement_message::kind::want) ||
       x.answer > static_cast<uint8_t>(protocol::vote_reply::invalid))
@@ -97,7 +97,7 @@ void ring_manager_state::attempt_ended(uint64_t request, const protocol::agreeme
 
 namespace {
 
-/// To be called after whatever may have had effects.
+/// Publishes a new ring, answers the orders that have ended, and starts queued proposals. Call it after each event.
 void settle(ring_manager_self self) {
   auto& st = self->state;
   if (std::exchange(st.news, false)) {
@@ -126,7 +126,7 @@ void settle(ring_manager_self self) {
   advance_roll_calls(st);
   propose_users(self);
   propose_first_roles(self);
-  if (st.news) // A node alone has decided at once.
+  if (st.news) // A single voter decides at once.
     settle(self);
 }
 
@@ -163,14 +163,14 @@ void step_if_due(ring_manager_self self) {
   propose(self, step->next, {nullptr, step->why});
 }
 
-/// The node actor knows which members are hindered, so it finds those that stall the change.
+/// Shares the progress of a change with the node actor, which finds the members that stall it.
 void share_progress(ring_manager_state& st) {
   auto progress =
       st.ring().joint() || protocol::is_settling(st.ring()) ? st.state.progress : decltype(st.state.progress){};
   st.env->shared.write().condition.change([&progress](auto& board) { board.progress = std::move(progress); });
 }
 
-/// How full is the disk, and how fast does the change go?
+/// Measures the disk usage and the pace of the topology change.
 void look_around(ring_manager_self self) {
   auto& st = self->state;
   st.measured.at = st.now();
@@ -205,7 +205,7 @@ agreement_message want_newer(const ring_manager_state& st) {
   return {agreement_message::kind::want, st.agreed->number(), {}, {}, {}, 0};
 }
 
-/// Some peer has a newer ring. The peers are asked in turn.
+/// Asks the next few peers, in turn, for a newer ring.
 void ask_for_ring(ring_manager_state& st) {
   for (size_t i = 0; i < std::min<size_t>(st.peers.size(), protocol::ring_gossip::asked_max()); ++i) {
     auto next = st.peers.upper_bound(st.discovery.asked_last);
@@ -214,7 +214,7 @@ void ask_for_ring(ring_manager_state& st) {
   }
 }
 
-/// Who went while it was away, and whose name another node has, is linked under that, and hears nothing.
+/// Sends the ring to a removed member whose name was reused. Its link has the new id, so it gets no other news.
 void tell_former(ring_manager_self self, const ring_message& x) {
   auto& st = self->state;
   auto sender = caf::actor_cast<caf::actor>(self->current_sender());
@@ -236,8 +236,8 @@ void lend_ring(ring_manager_self self, const ring_message& x) {
   self->send(coordinator, std::move(answer));
 }
 
-/// A member that leaves is removed when it has nothing left. The open pops of its clients count as something, because a
-/// node that has been removed cannot learn their outcomes.
+/// Counts the open pops of a leaving member's clients as data to hand over. That delays its removal, after which it
+/// could not learn their outcomes.
 protocol::node_progress with_pops(ring_manager_self self, protocol::node_progress own) {
   const auto& st = self->state;
   const auto& ring = st.ring();
@@ -298,7 +298,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         retry_commits(self);
         propose_requested_roles(self);
         settle(self);
-        admit_candidates(self); // First, so that nodes that join together are copied to together.
+        admit_candidates(self); // Before the next step, so that nodes that join together are filled together.
         settle(self);
         propose_first_copysets(self);
         step_if_due(self);
@@ -354,7 +354,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         settle(self);
       },
       [self](ring_wanted) {
-        if (self->state.discovery.times_wanted++ == 0) // By many at a time, after a pause: these have to wait.
+        if (self->state.discovery.times_wanted++ == 0) // Further requests wait for the next tick.
           ask_for_ring(self->state);
       },
       [self](const move_progress& x) {
@@ -388,7 +388,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         s.peers[x.node] = {x.handles.ring_manager, x.version};
         s.vacating.watch->on_linked(x.node, s.now());
         note_version(s, x.node, x.version);
-        s.send(x.node, want_newer(s)); // It may not take this node for a peer, and tell it nothing by itself.
+        s.send(x.node, want_newer(s)); // The peer may not count this node as a member, and then sends no ring.
       },
       [self](const peer_unlinked& x) {
         self->state.peers.erase(x.node);

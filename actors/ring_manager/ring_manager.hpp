@@ -1,4 +1,4 @@
-// The actor that holds the newest ring and has the next one agreed on (ring_manager.cpp), and what it shows of them.
+// The interface of the ring manager (ring_manager.cpp), and its descriptions of rings and plans in text and JSON.
 #pragma once
 
 #include "actors/interfaces.hpp"
@@ -20,17 +20,17 @@ constexpr const char* cure_of_new_directories =
 
 using monotonic_time = std::chrono::nanoseconds;
 
-/// "3 members", "joint: join n4", ...
+/// A summary for the log, such as "4 members, 2 buckets, moving: join n4".
 std::string describe(const protocol::ring& ring);
 nlohmann::json error_json(const std::string& why);
-/// @param joint owners change.
+/// @param joint true while the owners change.
 nlohmann::json to_json(const protocol::bucket& bucket, bool joint);
-/// The topology and how far its change is: docs/reference/kv-commands.md.
-/// @param usage,bytes,pace as far as it is known.
+/// The topology and the progress of its change (docs/reference/kv-commands.md).
+/// @param usage,bytes,pace may be incomplete.
 nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_state& state,
                        const config::cluster_config& config, const std::map<node_id, protocol::node_usage>& usage,
                        const protocol::bytes_by_vnode& bytes, const protocol::move_pace& pace);
-/// @param bytes_per_second that a node may take.
+/// @param bytes_per_second the highest rate at which a node may copy.
 nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring& now,
                        const std::map<node_id, protocol::node_usage>& usage, uint64_t bytes_per_second);
 

@@ -19,7 +19,7 @@ namespace crema {
 
 namespace {
 
-/// From the last survey, without the members that have gone down since.
+/// The doubts about members according to the last survey, without the reports of those that have gone down since.
 protocol::member_doubts doubts_of(const ring_manager_state& st) {
   std::map<node_id, const protocol::size_report*> reports;
   for (const auto& [index, report] : st.sizes->reports())
@@ -43,7 +43,7 @@ protocol::planning given(const ring_manager_state& st) {
 
 uint64_t bytes_per_second_max(const ring_manager_state& st) { return uint64_t{st.env->config.sync.mb_per_s_max} << 20; }
 
-/// Of the members of a plan, those that wait to become some among them.
+/// The disk usage of the members after a plan, including the candidates that it admits.
 std::map<node_id, protocol::node_usage> usage_in(const ring_manager_state& st, const protocol::topology_plan& plan) {
   auto usage = st.measured.usage;
   for (const auto& m : plan.after.members)
@@ -64,7 +64,7 @@ nlohmann::json show(const ring_manager_state& st, protocol::topology_plan& plan)
   return to_json(plan, st.ring(), usage, bytes_per_second_max(st));
 }
 
-/// What a plan says only by name: nodes that wait to become members.
+/// Completes the new nodes that a plan gives only by name from their join requests. @returns an error, or "".
 std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology_change>& changes) {
   std::string error;
   auto fill = [&](protocol::new_node& node) {
@@ -118,7 +118,7 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
 
 namespace {
 
-/// Who leaves is waited for until it has handed over what it has, and who gets something until it has that.
+/// Warns of absent or damaged members for which the change would wait, because they have to send or receive data.
 void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan) {
   protocol::hindered_members hindered;
   for (const auto& m : plan.after.members)
@@ -148,7 +148,7 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
   }
 }
 
-/// Members that nobody has ever heard. In epoch 1 they have no name that a vote could count for.
+/// The names of the members whose data directory is unknown. No vote can be attributed to them.
 std::string never_heard(const ring_manager_state& st) {
   auto known = given(st).directories;
   std::string names;
@@ -183,7 +183,7 @@ protocol::force_given given_to_force(const ring_manager_state& st) {
   for (const auto& m : st.ring().members) {
     auto runs_with = result.plan.directories.find(m.id);
     auto forgot = st.ring().epoch > 1 && runs_with != result.plan.directories.end() && runs_with->second != m.directory;
-    if (result.reachable.count(m.id) > 0 && !forgot && !failed_lately) // Whose votes did not do are no majority.
+    if (result.reachable.count(m.id) > 0 && !forgot && !failed_lately) // None counts after a failed attempt.
       result.voting.insert(m.id);
   }
   result.number = [&st](const protocol::ring& draft) { return st.agreed->forced_number(protocol::encode_ring(draft)); };
@@ -192,7 +192,7 @@ protocol::force_given given_to_force(const ring_manager_state& st) {
 
 namespace {
 
-/// Shows what it would mean that a majority is gone for good, or if that is confirmed, goes on without.
+/// Shows the consequences of going on without a lost majority, or forces that epoch if the operator has confirmed it.
 nlohmann::json force(ring_manager_self self, const topology_order& order) {
   auto& st = self->state;
   std::vector<std::string> lost;
@@ -242,7 +242,7 @@ std::function<void(std::string)> recording_answer(const ring_manager_state& st, 
   };
 }
 
-/// A plan outlives failovers, and they can leave the only copy of a write with a member that it removes.
+/// An error if the plan now risks more than it showed: a failover can leave a write only on a member that it removes.
 std::string new_risk_of(const ring_manager_state& st, const protocol::pending_plans::proposal& planned) {
   auto gone = protocol::gone_members(planned.after->members);
   if (gone == protocol::gone_members(st.ring().members))
@@ -406,7 +406,7 @@ void on_order(ring_manager_self self, topology_query& x) {
     return begin_roll_call(st, x);
   case kind::drain:
   case kind::undrain:
-    return tell(error_json("not an order for the ring manager")); // The node carries it out itself.
+    return tell(error_json("not an order for the ring manager")); // The node actor handles these.
   }
 }
 

@@ -8,7 +8,7 @@ namespace {
 
 constexpr const char* record_name = "agreement";
 constexpr const char* record_base_name = "agreement-base";
-constexpr const char* sealed_name = "sealed"; // On disk, since this is persisted: u64 directory.
+constexpr const char* sealed_name = "sealed"; // Persisted. Its value is the u64 id of the sealed directory.
 
 storage::status sync_record(storage::store& store, std::string_view record, std::optional<std::string_view> new_base) {
   auto batch = store.make_batch();

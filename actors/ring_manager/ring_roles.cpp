@@ -1,4 +1,4 @@
-// What the ring manager does for strong buckets: roles of their partitions become epochs (topology_roles.hpp).
+// Turns requests for the primaries and backups of strong partitions into new epochs (topology_roles.hpp).
 #include "actors/ring_manager/ring_manager_state.hpp"
 
 #include "actors/ring_manager/ring_manager.hpp"
@@ -16,7 +16,7 @@ namespace crema {
 
 namespace {
 
-/// Roles that partitions lack. In the first epoch it takes all members that vote: their disks are named.
+/// A ring that gives roles to the partitions without any. Nothing: there are none, or a voter's directory is unknown.
 std::optional<protocol::ring> first_roles(const ring_manager_state& st) {
   auto next = protocol::deal_roles(st.ring());
   if (!next || !st.agreed->may_vote())

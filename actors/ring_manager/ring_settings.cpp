@@ -1,4 +1,4 @@
-// When the cluster may begin to store a format that older releases cannot read.
+// Decides when the cluster may begin to store a format that older releases cannot read.
 // The ring manager remembers the message version of each member on disk, so a member that is down is no obstacle once
 // it has been seen with this release.
 #include "actors/ring_manager/ring_manager_state.hpp"
@@ -12,7 +12,7 @@ namespace {
 
 using commands::collection_support;
 
-/// Calls `visit` with each version whose speakers are remembered, and the name of a meta record of them.
+/// Calls `visit` with each version for which upgraded members are recorded, and with the name of that meta record.
 template <class Visit>
 void for_each_record(Visit visit) {
   for (const auto& format : protocol::stored_formats)
@@ -20,7 +20,7 @@ void for_each_record(Visit visit) {
   visit(first_with_partial_vacating, "members-with-partial-vacating");
 }
 
-/// Such a member is like a node that has yet to join: it has no vote, and is refused if it cannot read the ring.
+/// True for a new member that this node has never met. It has no vote, and is refused if it cannot read the ring.
 bool is_unseen_newcomer(const ring_manager_state& st, const protocol::member& m) {
   // Ids grow, so this node would have met a later member that had run before it was vacated.
   auto is_new = m.state == protocol::member_state::joining || (m.is_vacated() && st.env->self < m.id);
@@ -102,7 +102,7 @@ void offer_formats(ring_manager_state& st) {
   const auto& buckets = st.ring().buckets;
   if (std::any_of(buckets.begin(), buckets.end(), [](const protocol::bucket& b) { return b.is_convergent(); }))
     st.env->shared.write().formats.at(protocol::stored_format::periods).wanted = true;
-  // Other clusters ask at the first need. A cut between sites may leave no majority for that.
+  // With several zones, enable summaries in advance: at their first use, a cut between sites may leave no majority.
   const auto& members = st.ring().members;
   if (std::any_of(buckets.begin(), buckets.end(), [](const protocol::bucket& b) { return b.has_sessions(); }) &&
       std::any_of(members.begin(), members.end(), [&members](const auto& m) { return m.zone != members[0].zone; }))

@@ -1,4 +1,4 @@
-// What the ring manager does when users change (protocol/topology/user_change.hpp).
+// Proposes the queued changes of users and settings (protocol/topology/user_change.hpp).
 #include "actors/errors.hpp"
 #include "actors/ring_manager/ring_manager.hpp"
 #include "actors/ring_manager/ring_manager_state.hpp"
@@ -16,8 +16,8 @@ using attempt_result = protocol::agreement_outcome::result;
 /// Growth beyond this many settings enables patched records. Smaller rings stay readable by older releases.
 constexpr protocol::tunable<size_t> unpatched_settings_max{1000, 0, 1};
 
-/// Another epoch may come first at any time, above all with strong buckets. That shows that the members can agree, so
-/// the order gets more time. Members that have just been started cannot vote yet.
+/// An order that loses its epoch to another proposal gets more time, because the members evidently can agree. Other
+/// failures are retried until the order's deadline, because members that have just started cannot vote yet.
 bool may_be_tried_again(const protocol::agreement_outcome& x, monotonic_time overdue) {
   constexpr std::chrono::minutes contended_for{1};
   if (x.what == attempt_result::other)
@@ -43,12 +43,12 @@ void propose_users(ring_manager_self self) {
     }
     auto why = next == nullptr ? std::get<protocol::refused>(result).why : too_old_for(st, *next);
     auto needs_upgrade = next != nullptr && !why.empty();
-    if (next != nullptr && why.empty()) { // It may be the first change of all, and these name the members' disks.
+    if (next != nullptr && why.empty()) { // The first change of a cluster must name the members' directories.
       next->origin = next->origin == 0 ? st.env->origin : next->origin;
       protocol::learn_directories(next->members, known_directories(st));
       why = not_proposable(*next, !st.agreed->may_vote());
     }
-    // Nodes are ready before they know each other's disks and versions.
+    // A node serves clients before it knows its peers' directories and versions, so these errors may be temporary.
     auto may_pass =
         needs_upgrade ? next->uses_eviction() && st.peers.size() + 1 < st.ring().members.size() : next != nullptr;
     if (!why.empty() && may_pass && st.now() <= order.until)

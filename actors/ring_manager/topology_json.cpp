@@ -72,7 +72,7 @@ protocol::node_usage usage_of(const std::map<node_id, protocol::node_usage>& usa
   return found != usage.end() ? found->second : protocol::node_usage{};
 }
 
-/// Adds the partitions that members have only by kept rows.
+/// Also counts the partitions that a member owns only through kept rows (protocol::kept_rows).
 void count_kept(const protocol::kept_rows& kept, const protocol::ring_table& table, std::map<node_id, size_t>& counts) {
   std::set<std::pair<partition_id, node_id>> seen;
   for (const auto& [vnode, row] : kept)
@@ -228,7 +228,7 @@ nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring
   }
   auto seconds = protocol::time_to_copy(plan.transfers, bytes_per_second);
   auto nodes = nlohmann::json::array();
-  for (const auto& n : plan.nodes) // Some may be in one of them only.
+  for (const auto& n : plan.nodes) // A node may be in only one of the two rings.
     nodes.push_back({{"name", name_of(plan.after.find(n.id) != nullptr ? plan.after : now, n.id)},
                      {"before", n.before},
                      {"after", n.after},

@@ -24,7 +24,7 @@ public:
 
   /// The dot source lacks a write that was read from another owner, and has written nothing. The request starts over.
   next_step on_dot_source_behind(node_id source) {
-    constexpr uint32_t restarts_max = 24; // Fewer than round() tells apart.
+    constexpr uint32_t restarts_max = 24; // Below the 32 rounds that round() can tell apart.
     if (op_.answered || ++restarts_ > restarts_max) {
       op_.write.on_refused(source, errc::unseen);
       return next_step::wait;

@@ -244,7 +244,7 @@ private:
     if (waiting->is_done)
       return on_plan(std::move(waiting->plan));
     queued_ = std::move(waiting);
-    op_.read.extend(); // The write gets as much time as for a slow disk.
+    op_.read.extend(); // The write gets as much time as a read that waits for a busy disk.
     context().remind(op_);
     return next_step::wait;
   }

@@ -1,4 +1,4 @@
-// Requests for eventual buckets at one coordinator: what they have in common, and what they came to.
+// The state and the counters that all requests for eventual buckets share at one coordinator.
 #pragma once
 
 #include "actors/coordinator/operation.hpp"
@@ -14,13 +14,13 @@ public:
   explicit eventual_requests(operation_context& context) : context_(context) {}
 
   std::unique_ptr<operation> begin(request_state t) override;
-  /// Owners, next or former owners, and the nodes that would stand in.
+  /// Lists the owners, the next or former owners, and the fallbacks.
   std::vector<explanation::fields> explain_nodes(const protocol::bucket& bucket, partition_id partition) override;
   void count(std::map<std::string, uint64_t>& counters) const override;
 
   struct counts {
     uint64_t repairs = 0, hedged = 0, fallback_requests = 0, fallback_acks = 0, second_rounds = 0, rebased = 0;
-    uint64_t read_after_all = 0; ///< By owners whose clocks did not fit.
+    uint64_t read_after_all = 0; ///< Reads by owners whose clock hash did not match (clock_witnesses).
     uint64_t whole_reads = 0;    ///< Convergent keys that were read again because excerpts were not sufficient.
     uint64_t early_deltas = 0;   ///< Deltas that an owner refused because it lacked a cause.
     protocol::witness_record vouched;

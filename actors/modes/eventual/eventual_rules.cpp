@@ -24,7 +24,7 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   if (!at.lost.empty())
     return context_.refuse(source, op, errc::incomplete,
                            fmt::format("{} has lost keys of this partition to damage", name), answer);
-  // Until it is open it takes deltas, but cannot tell what is newest. After a crash, each read is checked.
+  // An incomplete vnode may lack the newest value, so it takes only deltas. After a crash, each read is checked.
   if (at.state != protocol::vnode_state::complete && !at.recovers() && op.what != replica_op::kind::apply)
     return context_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
   if (lacks_room_for(op, at))
@@ -58,7 +58,7 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   context_.refuse(source, op, errc::unknown_version, "unknown operation", answer);
 }
 
-/// A full node starts no write, but takes those that another owner has made until it is exhausted.
+/// A node with a full disk gives no dots to new values, but accepts other owners' deltas until the disk is exhausted.
 bool eventual_rules::lacks_room_for(const replica_op& op, const held_vnode& at) const {
   if (!context_.env().shared->disks.claim_own(op.data.size()))
     return true;
@@ -71,7 +71,7 @@ bool eventual_rules::lacks_room_for(const replica_op& op, const held_vnode& at) 
          !at.node.clock().contains({op.dot_replica, op.dot_counter}) && protocol::adds_value(op.data);
 }
 
-/// Such a tombstone takes the place of a value, so the data that exists bounds their number.
+/// True if the write deletes an existing value. The stored data bounds the number of such tombstones.
 bool eventual_rules::removes_value(const replica_op& op, const held_vnode& at) const {
   if (!op.remove)
     return false;
@@ -87,7 +87,7 @@ bool eventual_rules::reads_first(const replica_op& op) const {
           context_.ring().find_bucket(op.bucket)->conflict == conflict_rule::siblings);
 }
 
-/// A put that replaces nothing adds a sibling: the one case in which a write looks before it leaps.
+/// A put without a context adds a sibling, so the key is read first to check the limits on their number and size.
 bool eventual_rules::takes_sibling(size_t source, const replica_op& op, const held_vnode& at, const answer_fn& answer) {
   context_.write_now(answer);
   auto stored = context_.objects().get(at.node.id(), op.key);
@@ -103,13 +103,13 @@ bool eventual_rules::takes_sibling(size_t source, const replica_op& op, const he
         fmt::format("the {} siblings of the key hold {} MiB; read it (KV.GET) and write with the CONTEXT you get",
                     count, stored.object->size() >> 20),
         answer);
-  else if (count == siblings_warn) // Once on the way up.
+  else if (count == siblings_warn) // Warns once as the number grows.
     context_.env().log->warn("bucket {}: a put without context on a key with {} siblings",
                              context_.ring().find_bucket(op.bucket)->name, count);
   return count < siblings_max && !full;
 }
 
-/// Only by an owner: a fallback does not know what has been replaced.
+/// Changes the expiry of a value. A fallback refuses, because it cannot know whether the value has been replaced.
 void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
   auto read = at.node.rule() == conflict_rule::lww ? protocol::decode_lww(op.data) : std::nullopt;
   if (!read || read->tombstone)
@@ -138,7 +138,7 @@ void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const 
   answer(source, std::move(a));
 }
 
-/// @param amended the register whose value is to have another expiry; nothing: the value is a new one.
+/// @param amended the register whose expiry changes; nothing: the put writes a new value.
 void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer,
                          const std::optional<protocol::lww_view>& amended) {
   const auto& env = context_.env();
@@ -167,7 +167,7 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   } else if (siblings && !op.remove && !takes_sibling(source, op, at, answer)) {
     return;
   }
-  // At any time: all that could be asked are ahead, so the bound counts from the newest time here.
+  // With `any_time`, all available owners are ahead, so the drift bound counts from this node's newest timestamp.
   if (!clock.observe(op.time, op.any_time ? std::max(limit, to_micros(clock.latest())) : limit))
     return context_.refuse(source, op, errc::clock_skew,
                            fmt::format("the write has to be later than one whose time is {} s ahead of {}'s clock: set "
@@ -175,7 +175,7 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
                                        seconds_ahead(op.time), env.name),
                            answer);
   auto time = clock.now(wall);
-  // A coordinator that speaks version 13 knows no moment.
+  // A coordinator of message version 13 sends only a TTL, and no absolute expiry.
   auto expires_at = op.expires_at != 0 ? op.expires_at : protocol::expiry_after(wall / 1000, op.ttl_ms);
   context_.reserve_time(time);
   protocol::vnode::given given;
@@ -218,13 +218,13 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
 void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
   auto& clock = context_.clock();
   dot id{op.dot_replica, op.dot_counter};
-  // Its own comes back when the owners have changed since it was given: what it said then counts no more. The vnode may
-  // have been handed over meanwhile, and be a new one.
+  // After a ring change, a delta is sent to its own dot source too, whose earlier ack is void. The vnode may have been
+  // handed over and created again since, so its counter and not its clock shows whether it gave this dot.
   auto possible = id.replica != context_.self() || id.counter <= at.node.counter();
   if (id.replica == 0 || id.counter == 0 || !possible)
     return context_.refuse(source, op, errc::storage_failure, "a delta with an impossible dot", answer);
   auto limit = context_.env().time_limit();
-  // At any time: all owners that could be asked are ahead, so the bound counts from their times.
+  // With `any_time`, the drift bound counts from this node's newest timestamp, as in put().
   if (!clock.observe(op.time, op.any_time ? std::max(limit, to_micros(clock.latest())) : limit))
     return context_.refuse(
         source, op, errc::clock_skew,
@@ -236,7 +236,7 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
   auto written = lww ? protocol::skim_lww(op.data) : std::nullopt; // The vnode checks the rest.
   if (lww && (!written || written->time != op.time))
     return context_.refuse(source, op, errc::storage_failure, "a delta with another time than its message", answer);
-  // An amendment that loses is not to be written again: the value is another one.
+  // An amendment that loses gets no second round, because its value has been replaced.
   auto amends = written && written->amends.time != 0;
   auto may_lose = lww && context_.times().note(op.vnode(), op.key, written->place().time) && !amends;
   noting_sink sink{context_.batch(), at, lww && !may_lose && !amends};
@@ -294,7 +294,7 @@ void eventual_rules::on_written() {
     if (!stored && !(what.ok() && object.empty()))
       newer = time_unknown;
     else if (stored && stored->id != comparisons_[i].id && stored->amends.id != comparisons_[i].id)
-      newer = stored->time; // It holds the join of both.
+      newer = stored->time; // The stored register is the join, so another write has won.
   });
   compared_ += comparisons_.size();
   comparisons_.clear();

@@ -25,7 +25,7 @@ public:
   void count(std::map<std::string, uint64_t>& counters) const override;
 
 private:
-  /// Of a write that may have lost to what is stored.
+  /// A write that may have lost to the stored value. on_written() compares the two.
   struct comparison {
     size_t write; // Index into the shard's writes.
     vnode_id vnode;
@@ -37,7 +37,7 @@ private:
            const std::optional<protocol::lww_view>& amended = std::nullopt);
   void amend(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   void apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
-  /// @returns whether the key takes one more sibling; if not, the write is refused.
+  /// @returns true if the key has room for another sibling. Otherwise it refuses the write.
   bool takes_sibling(size_t source, const replica_op& op, const held_vnode& at, const answer_fn& answer);
   bool removes_value(const replica_op& op, const held_vnode& at) const;
   bool lacks_room_for(const replica_op& op, const held_vnode& at) const;
@@ -46,8 +46,8 @@ private:
   shard_context context_;
   convergent_writes convergent_{context_};
   std::vector<comparison> comparisons_;
-  uint64_t last_link_ = 0; // The last put of a chain that got a dot here,
-  protocol::past chain_;   // and what the put behind it depends on.
+  uint64_t last_link_ = 0; // The link number of the last pipelined put that got a dot here.
+  protocol::past chain_;   // The dependencies of the next put in that pipeline.
   uint64_t given_ = 0, applied_ = 0, kept_aside_ = 0, known_ = 0, compared_ = 0;
 };
 

@@ -49,7 +49,7 @@ public:
   timestamp latest() const override { return session_->latest(); }
   void explain(explanation::fields& summary) const override;
 
-  // The rest is for the parts.
+  // The remaining public members are for the phases and rules.
   using operation::index_of;
   vnode_id vnode() const { return {bucket->id, partition}; }
   const value_rule& rule() const {

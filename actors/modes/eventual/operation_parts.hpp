@@ -5,7 +5,7 @@
 
 namespace crema {
 
-/// A part names the next step, and the operation takes it once the quorum machine, which it replaces, has returned.
+/// The step that a part asks for. It may destroy the running quorum machine, so it is taken after that has returned.
 enum class next_step : uint8_t { wait, read_again, begin_write };
 
 class operation_part {
@@ -15,14 +15,14 @@ public:
 protected:
   inline operation_context& context() const;
   inline client_request& request() const;
-  /// Has `stale` copy the key from `source`. @param is_awaited on_repaired() reports the end.
+  /// Makes `stale` copy the key from `source`. @param is_awaited on_repaired() is called at the end.
   void ask_for_repair(node_id stale, node_id source, bool is_awaited = false);
 
   leaderless_operation& op_;
   eventual_requests::counts& counts_;
 };
 
-/// Decides what a request makes of the object that it reads, what it writes, and what it replies.
+/// Decides how a request uses the object that it has read, what it writes, and what it replies.
 class value_rule {
 public:
   virtual ~value_rule() = default;

@@ -13,7 +13,7 @@ namespace crema {
 class plan_queue {
 public:
   using time = sliced_thread::time;
-  /// It must own all that it uses, because its operation can end during a pause.
+  /// A job must own all that it uses, because its operation can end while the job is paused.
   using job = std::function<void()>;
 
   explicit plan_queue(const std::function<lease_instant()>& now) : now_(now), thread_(now) {}

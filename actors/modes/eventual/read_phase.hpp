@@ -14,7 +14,7 @@ class read_phase final : operation_part, protocol::get_outbox {
 public:
   /// Every 16th read asks all owners, for read repair, and to learn how fast they are.
   static constexpr uint64_t ask_all_every = 16;
-  /// A read that slow disks refuse is repeated for this many read timeouts. After that the client gets BUSY.
+  /// A read that replicas refuse as busy is repeated for this many read timeouts. After that the client gets BUSY.
   static constexpr int disk_wait_timeouts = 5;
 
   using operation_part::operation_part;

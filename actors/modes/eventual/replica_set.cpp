@@ -69,7 +69,7 @@ std::optional<node_id> replica_set::next_fallback(bool stays_in_zone) {
 
 void replica_set::send(node_id to, replica_op op, bool again) {
   auto at = op_.index_of(to);
-  // A former owner keeps what it had in a temporary vnode.
+  // A former owner keeps its data in a temporary vnode, so it is addressed like a fallback.
   op.fallback = at >= (context().peers.ring().joint() ? holders_ : owners_);
   if (at >= holders_ && !std::exchange(used_fallbacks_, true))
     ++counts_.fallback_requests;
@@ -125,14 +125,14 @@ std::vector<node_id> replica_set::could_have_been_asked(const protocol::shortfal
     return nodes;
   const auto& list = context().peers.preference_list(op_.partition, *op_.bucket);
   for (auto node = list.begin() + owners_; node != list.end(); ++node)
-    if (std::find(nodes.begin(), nodes.end(), *node) == nodes.end()) // Else a former owner.
+    if (std::find(nodes.begin(), nodes.end(), *node) == nodes.end()) // A former owner may be in the list already.
       nodes.push_back(*node);
   return nodes;
 }
 
 std::string replica_set::missing_nodes(std::vector<node_id> nodes, bool has_waited) const {
   constexpr size_t named_max = 8;
-  std::sort(nodes.begin(), nodes.end()); // By name: the same for every key.
+  std::sort(nodes.begin(), nodes.end()); // By id, so that the text is the same for every key.
   std::string text;
   size_t count = 0;
   auto damaged = context().env->shared->condition.damaged_members();

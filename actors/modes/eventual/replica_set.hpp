@@ -14,7 +14,7 @@ public:
   /// Takes the owners from the newest ring. rebase() does so after the request has begun.
   void place();
   void rebase();
-  /// Keeps only the owners, with which each phase begins, and awaits no more answers. clear() keeps no node.
+  /// reset() keeps only the owners, as at the start of a phase, and awaits no more answers. clear() keeps no node.
   void reset();
   void clear();
   /// Moves an owner to the front, so that it is asked first.
@@ -39,7 +39,7 @@ public:
   protocol::monotonic asked_at() const { return asked_at_; }
   /// The quorum that the present phase needs. @param is_beside `nodes` are the next or the former owners.
   protocol::quorum_demand demand_on(const std::vector<node_id>& nodes, bool is_beside) const;
-  /// A write passes over such a node as if it were down.
+  /// True if the node's disk cannot take the write, which then skips the node as if it were down.
   bool lacks_room(node_id node) const;
   /// Describes the nodes for an error text, such as "n2 down, n3 silent".
   std::string missing_nodes(std::vector<node_id> nodes, bool has_waited = true) const;

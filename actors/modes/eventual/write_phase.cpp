@@ -107,7 +107,7 @@ void write_phase::send_delta(node_id to) {
   op_.replicas.send(to, std::move(op), again_);
 }
 
-/// The step of a removal sends none, because the next step would have to wait for the answer.
+/// A step of a long removal sends no deltas to spare owners, because the next step would wait for their answers.
 bool write_phase::admit_spare_delta(node_id to) {
   return !op_.rule().is_step() && context().peers.admit_spare_delta(to, context().now);
 }
