@@ -1,4 +1,4 @@
-// What all parts of anti-entropy share: the peers, the planner, and the budget for background traffic.
+// The state that all parts of anti-entropy share: the peers, the planner, and the budget for background traffic.
 #pragma once
 
 #include "actors/errors.hpp"
@@ -50,7 +50,7 @@ struct sync_context {
 
   const protocol::sync_mirror& mirror() const { return planner->mirror(); }
   time_point now() const { return self->clock().now(); }
-  /// True if it was within the last few rounds. The rounds of different nodes begin at different times.
+  /// True if the time lies within the last few rounds. The rounds of different nodes begin at different times.
   bool is_recent(std::optional<time_point> when) const;
   /// Runs `next` behind the messages that are in the mailbox now.
   void soon(std::function<void()> next) const { self->send(self, resume_session{std::move(next)}); }

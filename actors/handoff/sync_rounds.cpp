@@ -141,7 +141,7 @@ void sync_rounds::note_directory(node_id node, uint64_t directory) {
   if (!directories_.first.emplace(node, directory).second)
     return;
   ctx_.keep(stored_number::first_directory_of(node), directory);
-  ask_for_reports(); // Bootstraps wait until it is known to be met.
+  ask_for_reports(); // Bootstraps wait until a round has reported that it was met.
 }
 
 } // namespace crema

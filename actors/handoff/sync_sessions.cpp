@@ -360,7 +360,7 @@ void sync_sessions::stop_waiting_for(node_id peer) {
   };
   forget(refills_due_);
   forget(catch_ups_due_);
-  auto running = sessions_; // Those that end leave it.
+  auto running = sessions_; // A copy, because a session that ends is erased from sessions_.
   for (const auto& [vnode, s] : running)
     if (s->waiting && s->from == peer)
       no_answer(s, "the connection was lost");

@@ -18,13 +18,13 @@ public:
   }
 
   void tell_incomplete();
-  /// As last told to the root.
+  /// True if all vnodes were complete at the last report to the root.
   bool all_complete() const { return incomplete_ == 0; }
   /// Logs the progress of refills, at intervals.
   void tell_progress();
   /// Logs which absent members the incomplete vnodes wait for.
   void tell_who_is_missed();
-  /// Without the counters of the other parts.
+  /// The statistics, without the counters of the other parts of anti-entropy.
   stats statistics() const;
 
 private:

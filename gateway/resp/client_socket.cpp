@@ -37,13 +37,13 @@ constexpr uint64_t kept_by_all_max = uint64_t{128} << 20;
 // A connection whose kept commands run lets the others have their turn after so much output.
 constexpr int outputs_per_turn = 4;
 
-/// What is kept back is sent as well.
+/// Sets TCP_NODELAY, which also flushes pending output.
 void send_at_once(int socket) {
   int on = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-/// The same for TLS, whose records are not sent here.
+/// Sets TCP_CORK, to hold back output under TLS, whose records this code does not send itself.
 void keep_back(int socket, bool on) {
   int value = on ? 1 : 0;
   ::setsockopt(socket, IPPROTO_TCP, TCP_CORK, &value, sizeof value);

@@ -16,7 +16,7 @@ constexpr uint64_t forced_ahead = uint64_t{1} << 20; // More numbers than an unr
 
 bool names_a_ballot(const ballot& x) { return x.round > 0 && x.round <= agreement_number_max && x.source != 0; }
 
-/// Whether the rest of the code may rely on the fields that this kind of message has.
+/// True if the fields that this kind of message uses are valid.
 bool well_formed(const agreement_message& m) {
   if (m.number == 0 || m.number > agreement_number_max || m.value.size() > agreed_value_bytes_max)
     return false;
@@ -135,7 +135,7 @@ void agreement::on_asked(node_id from, const agreement_message& m, monotonic now
     send(from, {kind::want, number(), {}, {}, {}, 0}, out);
 }
 
-/// Nothing: this node may vote on the next number.
+/// The reason why this node may not vote on the next number. Nothing: it may.
 std::optional<vote_reply> agreement::why_not_voting() const {
   const auto* me = find(self_);
   if (me == nullptr || (me->directory != 0 && me->directory != directory_))

@@ -97,7 +97,7 @@ public:
 
   uint64_t number() const { return state_.number; }
   const std::string& value() const { return state_.value; }
-  const std::vector<voter>& voters() const { return voters_; } ///< On the next number.
+  const std::vector<voter>& voters() const { return voters_; } ///< The voters on the next number.
   bool may_vote() const { return !why_not_voting(); }
   bool busy() const { return attempt_ && attempt_->request; }
   /// True if this node has accepted a value for the next number, which may have been chosen.
@@ -127,7 +127,7 @@ private:
     uint64_t number = 0;
     std::string wanted;
     monotonic ends{};
-    monotonic next{};  // When to ask again, or if nothing is running, to begin again.
+    monotonic next{};  // When to resend, or to start a new ballot if none is running.
     monotonic pause{}; // The wait after the next resend.
     std::optional<register_attempt> running;
     std::map<node_id, vote_reply> said;      // The replies in the present phase.

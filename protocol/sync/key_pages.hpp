@@ -21,8 +21,8 @@ struct owners_page {
 
 /// The keys of the range that every owner has examined.
 struct joined_page {
-  std::vector<std::string> there;  ///< All hold the same.
-  std::vector<std::string> unsure; ///< They differ: a quorum read tells whether there is a value.
+  std::vector<std::string> there;  ///< Keys for which all owners hold the same value.
+  std::vector<std::string> unsure; ///< Keys on which owners differ. A quorum read decides.
   std::string until;
   bool end = false;
 };

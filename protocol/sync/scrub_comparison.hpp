@@ -20,7 +20,7 @@
 
 namespace crema::protocol {
 
-/// What one owner found in a range of keys.
+/// One owner's result for a range of keys.
 struct range_found {
   bool end = false;  ///< It reached the end of the range.
   std::string until; ///< Otherwise the last key that it looked at.
@@ -52,7 +52,7 @@ public:
   enum class step { hash_here, hash_others, list_all, wait, read_all, repair, range_done, give_up, no_owners };
   struct repair {
     std::string key;
-    uint64_t held = 0; ///< The hash of what is to be replaced.
+    uint64_t held = 0; ///< The hash of the content that the repair replaces.
     std::string object;
   };
 

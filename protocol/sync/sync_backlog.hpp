@@ -1,4 +1,4 @@
-// Which nodes still lack the writes that they missed while they were away, in eventual and causal buckets.
+// Tracks the nodes that still lack writes which they missed while they were away, in eventual and causal buckets.
 //
 // Under load, owners are never exactly level. So the goal is fixed: the writes that the nodes report in their first
 // round after a peer has come or gone. Later writes reach the owners directly.

@@ -12,7 +12,7 @@
 
 namespace crema::protocol {
 
-/// How many places of a row hold a bucket, and how many are to.
+/// A bucket's present and future number of copies.
 struct bucket_places {
   uint32_t now = 0, then = 0;
   bucket_id bucket = 0;
@@ -21,8 +21,8 @@ struct bucket_places {
 
   bool has(size_t partition) const { return only ? *only == partition : shards == 0 || partition < shards; }
 };
-/// Of the buckets that there are and will be.
-/// @param drafted with the numbers that are to be.
+/// The numbers of copies of the drafted buckets that exist already.
+/// @param drafted the buckets with their future settings.
 std::vector<bucket_places> places_of(const ring& now, const std::vector<bucket>& drafted);
 /// Of a change that is under way.
 std::vector<bucket_places> places_of(const ring& joint);

@@ -87,7 +87,7 @@ private:
   protocol::monotonic commits_until_{}; // The answer is awaited until then, even after the deadline.
   lease_instant asked_at_{};            // When the primary was last asked.
   uint8_t round_ = 0;
-  uint64_t asked_ = 0;        // So often.
+  uint64_t asked_ = 0;        // How often the primary was asked.
   bool waits_ = false;        // For a primary that can be asked.
   bool reads_here_ = false;   // Here: the primary is asked next, if this owner cannot tell.
   bool unanswered_ = false;   // A primary has the request.

@@ -10,7 +10,7 @@ namespace crema::protocol {
 bool plan_hint_drop(const sync_mirror& m, const own_vnode& v, sync_plan& out);
 /// The earliest of all members' times. Nothing: some member's time is not known.
 std::optional<member_time> time_floor(const sync_mirror& m);
-/// The dots that all holders have for which the collection waits. Nothing: one of them is not complete.
+/// The dots that are common to all holders for which the collection waits. Nothing: one of them is not complete.
 std::optional<dot_clock> stable_dots(const sync_mirror& m, const own_vnode& v);
 
 class collection_planner {

@@ -18,7 +18,7 @@ class opening_planner {
 public:
   /// For a vnode without a whole copy: plans its bootstrap, or else @returns the sources for its refill, if any.
   std::vector<node_id> plan_unfilled(const sync_mirror& m, const own_vnode& v, sync_plan& out);
-  /// For a vnode that is catching up.
+  /// Decides whether a vnode that is catching up may open.
   void plan_opening(const sync_mirror& m, const own_vnode& v, sync_plan& out) const;
   /// For a complete vnode. @returns false while owner_must_meet() holds and it has not met enough owners.
   bool meet_owners(const sync_mirror& m, const own_vnode& v);

@@ -39,7 +39,7 @@ public:
   void set_own_time(timestamp latest, uint64_t wall_ms) { set_time(m_.self, latest, wall_ms); }
   void set_own_restored(const restored_data& when) { restored_ = when; }
   void set_directories(known_directories known);
-  /// The zone reached no other one when the last process ended. A crash has then taken no write that all owners had.
+  /// The zone was cut off from all others when the last process ended, so a crash lost no write that all owners had.
   void set_was_cut_off(bool was_cut_off) { m_.was_cut_off = was_cut_off; }
 
   // Links and disks.

@@ -1,5 +1,5 @@
-// What a node adds to a round of anti-entropy while the settled timestamp stands still, so that members without a copy
-// of a partition can forget or summarize dependencies on it.
+// The note that a node adds to a round of anti-entropy while the settled timestamp stands still. With it, members
+// without a copy of a partition can forget or summarize dependencies on that partition.
 #pragma once
 
 #include "protocol/data/node_set.hpp"
