@@ -15,7 +15,7 @@ FAILOVER = 3.0 * SLOWNESS  # After this long, no request to a surviving node fai
 
 
 def run_kill_under_load(case, cluster):
-    """The proof of issue 2, section 8: also used over network namespaces."""
+    """Kills a node under load. Also used over network namespaces."""
     load = Load(cluster, KEYS, case.seed)
     victim = case.random.choice(list(cluster))
     moment = case.random.randrange(1_000, 2 * KEYS)
