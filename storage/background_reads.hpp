@@ -1,8 +1,8 @@
 // The threads that wait for the disk in place of a store's callers, so that cold reads overlap.
 #pragma once
 
+#include "config/worker_pool.hpp"
 #include "storage/database_reader.hpp"
-#include "storage/worker_pool.hpp"
 
 #include <future>
 #include <string>
@@ -27,8 +27,9 @@ private:
   std::shared_future<void> load(std::function<void()> read);
 
   const database_reader& reader_;
-  worker_pool loaders_{"crema-load", reads_at_a_time};
-  worker_pool readers_{"crema-read", reads_at_a_time}; ///< For get_many(), whose caller must not wait for preloads.
+  config::worker_pool loaders_{"crema-load", reads_at_a_time};
+  config::worker_pool readers_{"crema-read",
+                               reads_at_a_time}; ///< For get_many(), whose caller must not wait for preloads.
 };
 
 } // namespace crema::storage

@@ -1,7 +1,6 @@
 #include "storage/keyspace_counter.hpp"
 
 #include "base/key_sample.hpp"
-#include "config/start_thread.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/data/object.hpp"
@@ -72,21 +71,10 @@ std::map<bucket_id, std::vector<vnode_id>> places_to_count(const store& from) {
 
 keyspace_counter::keyspace_counter(std::shared_ptr<const store> of, uint32_t partitions,
                                    std::function<uint64_t()> now_ms, std::chrono::milliseconds time_max)
-    : store_(std::move(of)), partitions_(partitions), now_ms_(std::move(now_ms)), time_max_(time_max) {
-  thread_ = config::start_thread("crema-count", [this] { run(); });
-}
-
-keyspace_counter::~keyspace_counter() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  changed_.notify_all();
-  thread_.join();
-}
+    : store_(std::move(of)), partitions_(partitions), now_ms_(std::move(now_ms)), time_max_(time_max) {}
 
 void keyspace_counter::ask(bucket_keys_answer answer) {
-  enqueue([this, tell = std::move(answer)] {
+  thread_.add([this, tell = std::move(answer)] {
     std::vector<bucket_keys> totals;
     for (const auto& x : count([](bucket_id) { return true; }))
       totals.push_back(x.total);
@@ -98,32 +86,12 @@ void keyspace_counter::sample(std::set<bucket_id> buckets,
                               std::function<void(std::vector<protocol::vnode_size>)> answer) {
   if (buckets.empty())
     return answer({});
-  enqueue([this, wanted = std::move(buckets), tell = std::move(answer)] {
+  thread_.add([this, wanted = std::move(buckets), tell = std::move(answer)] {
     std::vector<protocol::vnode_size> sizes;
     for (const auto& x : count([&wanted](bucket_id id) { return wanted.count(id) > 0; }))
       sizes.insert(sizes.end(), x.vnodes.begin(), x.vnodes.end());
     tell(std::move(sizes));
   });
-}
-
-void keyspace_counter::enqueue(std::function<void()> job) {
-  std::lock_guard lock(mutex_);
-  waiting_.push_back(std::move(job));
-  changed_.notify_all();
-}
-
-void keyspace_counter::run() {
-  std::unique_lock lock(mutex_);
-  for (;;) {
-    changed_.wait(lock, [this] { return !waiting_.empty() || stopping_; });
-    if (stopping_)
-      return;
-    auto waiting = std::exchange(waiting_, {});
-    lock.unlock();
-    for (const auto& job : waiting)
-      job();
-    lock.lock();
-  }
 }
 
 std::vector<keyspace_counter::bucket_sample> keyspace_counter::count(const std::function<bool(bucket_id)>& is_wanted) {

@@ -6,18 +6,16 @@
 // exactly.
 #pragma once
 
+#include "config/worker_pool.hpp"
 #include "protocol/ring/bucket_keys.hpp"
 #include "protocol/sizes/size_report.hpp"
 #include "storage/store.hpp"
 
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
-#include <thread>
 #include <vector>
 
 namespace crema::storage {
@@ -30,10 +28,8 @@ public:
   /// @param time_max for counting all buckets. The rest of a partition that takes longer is estimated.
   keyspace_counter(std::shared_ptr<const store> of, uint32_t partitions, std::function<uint64_t()> now_ms,
                    std::chrono::milliseconds time_max = std::chrono::milliseconds{300});
-  /// Who still waits gets no answer.
-  ~keyspace_counter();
-  keyspace_counter(const keyspace_counter&) = delete;
-  keyspace_counter& operator=(const keyspace_counter&) = delete;
+  /// A caller that still waits gets no answer.
+  ~keyspace_counter() { thread_.stop(); }
 
   /// Answers on the counter's thread, within half a second unless the disk hangs. Thread-safe.
   void ask(bucket_keys_answer answer);
@@ -49,8 +45,6 @@ private:
     clock::time_point good_until{};
   };
 
-  void enqueue(std::function<void()> job);
-  void run();
   /// Renews the outdated samples of the wanted buckets, and returns all of theirs.
   std::vector<bucket_sample> count(const std::function<bool(bucket_id)>& is_wanted);
   /// Nothing: the store cannot be read.
@@ -62,12 +56,7 @@ private:
   const std::function<uint64_t()> now_ms_;
   const clock::duration time_max_;
   std::map<bucket_id, bucket_sample> samples_; // Used only by the thread.
-
-  std::mutex mutex_; // Of what follows.
-  std::condition_variable changed_;
-  std::vector<std::function<void()>> waiting_;
-  bool stopping_ = false;
-  std::thread thread_; // The last member: it uses all others.
+  config::worker_pool thread_{"crema-count"};
 };
 
 } // namespace crema::storage

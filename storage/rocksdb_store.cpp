@@ -1,6 +1,7 @@
 #include "storage/rocksdb_store.hpp"
 
 #include "base/listed_range.hpp"
+#include "config/worker_pool.hpp"
 #include "storage/background_reads.hpp"
 #include "storage/database_reader.hpp"
 #include "storage/keys.hpp"
@@ -11,7 +12,6 @@
 #include "storage/startup_reads.hpp"
 #include "storage/sync_queue.hpp"
 #include "storage/table_files.hpp"
-#include "storage/worker_pool.hpp"
 #include "storage/write_witness.hpp"
 
 #include <rocksdb/snapshot.h>
@@ -270,7 +270,7 @@ private:
   std::shared_ptr<write_witness> witness_; ///< May be null.
   sync_queue syncs_;
   mutable background_reads loads_{reader_};
-  worker_pool writer_{"crema-write"}; ///< Last: it writes what had to wait.
+  config::worker_pool writer_{"crema-write"}; ///< Last: it writes what had to wait.
 };
 
 } // namespace

@@ -4,8 +4,8 @@
 // Invariant: a caller waits for the running sync and at most one more.
 #pragma once
 
+#include "config/worker_pool.hpp"
 #include "storage/store.hpp"
-#include "storage/worker_pool.hpp"
 
 #include <condition_variable>
 #include <cstdint>
@@ -49,7 +49,7 @@ private:
   std::vector<waiter> waiters_;
   uint64_t synced_, wanted_ = 0;
   bool is_running_ = false;
-  worker_pool thread_{"crema-sync"}; ///< Last, because it uses the other members.
+  config::worker_pool thread_{"crema-sync"}; ///< Last, because it uses the other members.
 };
 
 } // namespace crema::storage

@@ -2,8 +2,8 @@
 // not use the store, so it adds no syncs of the store's log, and a write stall does not look like a hung disk.
 #pragma once
 
+#include "config/worker_pool.hpp"
 #include "storage/files.hpp"
-#include "storage/worker_pool.hpp"
 
 #include <functional>
 #include <string>
@@ -22,7 +22,7 @@ private:
 
   std::string path_;
   storage::descriptor file_;
-  storage::worker_pool thread_{"crema-probe"}; // Last, because it uses the other members.
+  config::worker_pool thread_{"crema-probe"}; // Last, because it uses the other members.
 };
 
 } // namespace crema

@@ -2,7 +2,7 @@
 // for the disk.
 #pragma once
 
-#include "config/job_thread.hpp"
+#include "config/worker_pool.hpp"
 #include "gateway/context/event_log.hpp"
 
 #include <atomic>
@@ -30,7 +30,7 @@ private:
   bool has_failed_ = false;
   std::promise<void> ending_;
   const std::future<void> has_ended_ = ending_.get_future();
-  config::job_thread writer_{"crema-events"};
+  config::worker_pool writer_{"crema-events", config::worker_pool::on_demand{}};
 };
 
 /// Removes the record of the last backup from a copy of a data directory, since the backups are those of the original.

@@ -2,7 +2,7 @@
 // right: an application opens many connections with the same one.
 #pragma once
 
-#include "config/job_thread.hpp"
+#include "config/worker_pool.hpp"
 #include "gateway/acl/user.hpp"
 
 #include <functional>
@@ -23,7 +23,7 @@ public:
   }
   /// Slow.
   bool is_right(const user& who, const std::string& digest);
-  /// These two are those of the checker's job_thread.
+  /// These two are those of the checker's worker_pool.
   bool later(std::function<void()> job) { return thread_.later(std::move(job)); }
   void stop() { thread_.stop(); }
 
@@ -35,7 +35,7 @@ private:
   const std::string secret_; // So that what is remembered is of no use elsewhere.
   mutable std::mutex mutex_;
   std::unordered_set<std::string> right_;
-  config::job_thread thread_{"crema-password"};
+  config::worker_pool thread_{"crema-password", config::worker_pool::on_demand{}};
 };
 
 } // namespace crema::gateway::acl

@@ -4,7 +4,7 @@
 
 #include "base/scan_pace.hpp"
 #include "base/types.hpp"
-#include "config/job_thread.hpp"
+#include "config/worker_pool.hpp"
 
 #include <memory>
 #include <string>
@@ -55,7 +55,7 @@ private:
   bool has_failed_ = false;
   std::mutex mutex_; // Guards waiting_.
   std::string waiting_;
-  config::job_thread writer_{"crema-cursors"};
+  config::worker_pool writer_{"crema-cursors", config::worker_pool::on_demand{}};
 };
 
 } // namespace crema::gateway::resp

@@ -4,7 +4,7 @@
 // Invariant: a cluster_view stays valid as long as the environment, so a command can use one without a lock.
 #pragma once
 
-#include "config/job_thread.hpp"
+#include "config/worker_pool.hpp"
 #include "gateway/acl/password_checker.hpp"
 #include "gateway/context/busy_scripts.hpp"
 #include "gateway/context/channel_table.hpp"
@@ -107,7 +107,7 @@ public:
 
   // Threads for slow work. They are declared after the tables, so they end first.
   acl::password_checker passwords;
-  config::job_thread long_reads{"crema-long-read"}; ///< Runs each long_read.
+  config::worker_pool long_reads{"crema-long-read", config::worker_pool::on_demand{}}; ///< Runs each long_read.
 
   /// Announces each set_view(). It is shared because a waiter may outlive the environment.
   const std::shared_ptr<view_news> news = std::make_shared<view_news>();

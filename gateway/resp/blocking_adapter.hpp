@@ -2,7 +2,7 @@
 // connections, its timer and its requests.
 #pragma once
 
-#include "config/job_thread.hpp"
+#include "config/worker_pool.hpp"
 #include "gateway/client/request_port.hpp"
 #include "gateway/resp/timer.hpp"
 #include "protocol/modes/strong/blocking/blocked_clients.hpp"
@@ -62,8 +62,9 @@ private:
   std::shared_ptr<void> hold_; // While there are push-backs.
   timer timer_;
   std::optional<std::chrono::nanoseconds> timer_due_;
-  size_t decoding_ = 0;                           // The jobs of decoder_ whose results have not arrived.
-  config::job_thread decoder_{"crema-push-back"}; // Turns large replies into commands.
+  size_t decoding_ = 0; // The jobs of decoder_ whose results have not arrived.
+  config::worker_pool decoder_{"crema-push-back",
+                               config::worker_pool::on_demand{}}; // Turns large replies into commands.
 };
 
 } // namespace crema::gateway::resp

@@ -1,4 +1,4 @@
-#include "storage/worker_pool.hpp"
+#include "config/worker_pool.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <condition_variable>
 #include <numeric>
 
-namespace crema::storage::testing::worker_pool_test {
+namespace crema::config::testing::worker_pool_test {
 namespace {
 
 /// Lets no caller pass before `count` have arrived.
@@ -35,6 +35,23 @@ TEST(WorkerPool, WithOneThreadFinishesAllJobsInTheirOrder) {
       pool.add([&done, i] { done.push_back(i); });
   }
   EXPECT_EQ(done, expected);
+}
+
+TEST(WorkerPool, RefusesJobsBeyondTheLimitAndAfterItHasStopped) {
+  meeting begun{2}, released{2};
+  worker_pool pool{"test", worker_pool::on_demand{}};
+  EXPECT_TRUE(pool.later([&] {
+    begun.attend();
+    released.attend();
+  }));
+  begun.attend();
+  EXPECT_TRUE(pool.add([] {}, 1));
+  EXPECT_FALSE(pool.add([] {}, 1));
+  released.attend();
+  pool.stop();
+  pool.stop();
+  EXPECT_FALSE(pool.later([] {}));
+  EXPECT_EQ(pool.waiting(), 0U);
 }
 
 TEST(WorkerPool, RunsAsManyJobsAtATimeAsItMayHaveThreads) {
@@ -79,4 +96,4 @@ TEST(WorkerPool, ServesSeveralCallersAtATime) {
 }
 
 } // namespace
-} // namespace crema::storage::testing::worker_pool_test
+} // namespace crema::config::testing::worker_pool_test

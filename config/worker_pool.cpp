@@ -1,44 +1,65 @@
-#include "storage/worker_pool.hpp"
+#include "config/worker_pool.hpp"
 
 #include "config/start_thread.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <future>
-#include <memory>
 #include <system_error>
 
-namespace crema::storage {
+namespace crema::config {
 
-worker_pool::worker_pool(const char* name, size_t threads_max) : name_(name), threads_max_(threads_max) {
+worker_pool::worker_pool(const char* name, on_demand) : name_(name) {
   ::sem_init(&posted_, 0, 0); // Fails only for a count that is too large.
-  start_thread();
 }
 
-/// A thread ends when it is woken and finds no job.
+worker_pool::worker_pool(const char* name, size_t threads_max) : worker_pool(name, on_demand{}) {
+  threads_max_ = threads_max;
+  finishes_jobs_ = true;
+  add_thread();
+}
+
 worker_pool::~worker_pool() {
-  for (size_t i = 0; i < threads_.size(); ++i)
-    ::sem_post(&posted_);
-  for (auto& x : threads_)
-    x.join();
+  finishes_jobs_ ? join() : stop();
   ::sem_destroy(&posted_);
 }
 
-void worker_pool::start_thread() {
-  threads_.push_back(config::start_thread(name_, [this] { run(); }));
+void worker_pool::stop() {
+  std::unique_lock lock{mutex_};
+  is_stopped_ = true;
+  jobs_.clear();
+  lock.unlock();
+  join();
 }
 
-void worker_pool::add(std::function<void()> job) {
-  {
-    std::lock_guard lock{mutex_};
-    jobs_.push_back(std::move(job));
-    try {
-      if (threads_.size() < std::min(running_ + jobs_.size(), threads_max_))
-        start_thread();
-    } catch (const std::system_error&) { // The system allows no more threads, so the others share the jobs.
-    }
+/// A thread ends when it is woken and finds no job.
+void worker_pool::join() {
+  for (size_t i = 0; i < threads_.size(); ++i)
+    ::sem_post(&posted_);
+  for (auto& x : threads_)
+    if (x.joinable())
+      x.join();
+}
+
+void worker_pool::add_thread() {
+  threads_.push_back(start_thread(name_, [this] { run(); }));
+}
+
+bool worker_pool::add(std::function<void()> job, size_t waiting_max) {
+  std::unique_lock lock{mutex_};
+  if (is_stopped_ || jobs_.size() >= waiting_max)
+    return false;
+  try {
+    if (threads_.size() < std::min(running_ + jobs_.size() + 1, threads_max_))
+      add_thread();
+  } catch (const std::system_error&) { // The system allows no more threads, so the others share the jobs.
+    if (threads_.empty())
+      throw;
   }
+  jobs_.push_back(std::move(job));
+  lock.unlock();
   ::sem_post(&posted_);
+  return true;
 }
 
 size_t worker_pool::waiting() const {
@@ -92,4 +113,4 @@ void worker_pool::run() {
   }
 }
 
-} // namespace crema::storage
+} // namespace crema::config
