@@ -32,14 +32,15 @@ running_node::running_node(const process& self, const config::node_config& me, s
     : self_(self), me_(me), directory_(directory), history_(history), store_(std::move(store)),
       events_(attach_event_log(*env)), env_(std::move(env)),
       first_ring_(std::make_shared<const protocol::ring>(env_->shared->addresses.in(*env_->first_ring))),
-      facts_(std::make_shared<process_facts>(env_, store_, self.own_tls)), certificates_(self.own_tls, self.log),
-      probe_(me.data_dir), caf_settings_(env_->config), threads_(system_, config::lanes_of(env_->config)),
+      facts_(std::make_shared<process_facts>(env_, store_, self.own_tls)), probe_(me.data_dir),
+      caf_settings_(env_->config), threads_(system_, config::lanes_of(env_->config)),
       links_(
           system_, env_, [this](const std::string& why) { on_fatal_error(why); },
           [this](const std::string& why) { on_left(why); }, {self.own_tls, self.secret}, threads_.for_actors()),
       root_(spawn_node(system_, env_, options_of_actors(std::move(clocks)))),
       backend_(root_, coordinators_.get_future().get(), env_->config.partitions),
       clients_(options_of_gateway(), backend_) {
+  watch_certificate();
   note_agreement(*first_ring_);
   env_->shared.write().gateway = &clients_.exchange();
   built_.set_value();
@@ -210,6 +211,16 @@ void running_node::watch_names() {
   if (auto before = std::exchange(named_ring_, ring); before != ring)
     for (const auto& warning : protocol::name_warnings(*before, *ring))
       self_.log->warn("{}", warning);
+}
+
+/// Reads the certificate again when its files change, and warns before it expires.
+void running_node::watch_certificate() {
+  if (self_.own_tls)
+    certificate_watch_.start("crema-tls", {}, std::chrono::seconds{2}, [this] {
+      if (auto news = self_.own_tls->refresh())
+        self_.log->log(news->bad ? spdlog::level::warn : spdlog::level::info, "{}", news->text);
+      return true;
+    });
 }
 
 /// A compaction can find damage while no actor uses the store.

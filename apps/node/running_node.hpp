@@ -6,13 +6,13 @@
 #include "actors/link/caf_links.hpp"
 #include "actors/loop/lanes.hpp"
 #include "actors/node/backend.hpp"
-#include "apps/node/certificate_watch.hpp"
 #include "apps/node/disk_probe.hpp"
 #include "apps/node/event_keeper.hpp"
 #include "apps/node/history_keeper.hpp"
 #include "apps/node/process.hpp"
 #include "apps/node/process_facts.hpp"
 #include "apps/node/shared_value.hpp"
+#include "config/periodic_thread.hpp"
 #include "gateway/gateway.hpp"
 #include "storage/data_directory.hpp"
 
@@ -67,6 +67,7 @@ private:
   void note_agreement(const protocol::ring& ring);
   void record_start() const;
   void publish_incidents() const;
+  void watch_certificate();
   void watch_data();
   void watch_losses();
   void watch_names();
@@ -97,7 +98,7 @@ private:
   std::promise<void> built_;
   const std::shared_future<void> is_built_ = built_.get_future().share();
   const std::shared_ptr<process_facts> facts_;
-  certificate_watch certificates_;
+  config::periodic_thread certificate_watch_;
   disk_probe probe_;
   caf_config caf_settings_;
   caf::actor_system system_{caf_settings_};

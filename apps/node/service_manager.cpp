@@ -1,7 +1,6 @@
 #include "apps/node/service_manager.hpp"
 
 #include "base/whole_number.hpp"
-#include "config/start_thread.hpp"
 #include "storage/files.hpp"
 
 #include <cerrno>
@@ -28,18 +27,12 @@ service_manager::service_manager(std::function<bool()> is_live) : socket_(from_e
   auto limit_us = protocol::to_integer(from_environment("WATCHDOG_USEC")).value_or(0);
   if (socket_.empty() || limit_us <= 0)
     return;
-  watchdog_ = config::start_thread("crema-watchdog", [this, is_live = std::move(is_live), limit_us] {
-    for (auto end = end_.get_future();
-         end.wait_for(std::chrono::microseconds{limit_us / 4}) == std::future_status::timeout;)
-      if (is_live())
-        notify("WATCHDOG=1");
+  std::chrono::microseconds pause{limit_us / 4};
+  watchdog_.start("crema-watchdog", pause, pause, [this, is_live = std::move(is_live)] {
+    if (is_live())
+      notify("WATCHDOG=1");
+    return true;
   });
-}
-
-service_manager::~service_manager() {
-  end_.set_value();
-  if (watchdog_.joinable())
-    watchdog_.join();
 }
 
 void service_manager::notify(const std::string& state) const {

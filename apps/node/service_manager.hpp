@@ -2,10 +2,10 @@
 // environment it does nothing.
 #pragma once
 
+#include "config/periodic_thread.hpp"
+
 #include <functional>
-#include <future>
 #include <string>
-#include <thread>
 
 namespace crema {
 
@@ -13,9 +13,6 @@ class service_manager {
 public:
   /// @param is_live is asked on another thread. While it is false the watchdog runs out, and systemd restarts the node.
   explicit service_manager(std::function<bool()> is_live);
-  ~service_manager();
-  service_manager(const service_manager&) = delete;
-  service_manager& operator=(const service_manager&) = delete;
 
   void ready(const std::string& status) const { notify("READY=1\nSTATUS=" + status); }
   /// Postpones the timeout of the start by a minute.
@@ -26,8 +23,7 @@ private:
   void notify(const std::string& state) const;
 
   std::string socket_;
-  std::promise<void> end_;
-  std::thread watchdog_;
+  config::periodic_thread watchdog_;
 };
 
 } // namespace crema

@@ -4,7 +4,6 @@
 #include "apps/transfer/interrupt.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
-#include "config/start_thread.hpp"
 #include "storage/files.hpp"
 
 #include <fmt/format.h>
@@ -62,10 +61,8 @@ s3_lock::s3_lock(s3_client& client, kind what)
     : client_(client), renewer_(client.settings(), std::chrono::seconds{5}), kind_(what) {}
 
 s3_lock::~s3_lock() {
-  ending_.set_value();
   renewer_.cancel();
-  if (thread_.joinable())
-    thread_.join();
+  renewals_.stop();
   if (holder_.empty())
     return;
   // A renewal that was cut off may have left a second object. What cannot be removed expires.
@@ -93,7 +90,10 @@ result<bool> s3_lock::acquire() {
       return kind_ == kind::read ? result<bool>{true} : unexpected{put.error()};
     CREMA_TRY(auto rivals, find_rivals());
     if (rivals.empty()) {
-      thread_ = config::start_thread("crema-lock", [this] { keep_renewing(); });
+      renewals_.start("crema-lock", lock_renewal_interval, lock_renewal_interval, [this] {
+        std::lock_guard lock{mutex_};
+        return renew() || !is_lost_; // check() reports a failure that lasts.
+      });
       return true;
     }
     CREMA_CHECK(client_.remove(lock_path(own_name(0))));
@@ -148,12 +148,6 @@ result<void> s3_lock::renew() {
     return lost;
   ++renewal_;
   return renewer_.remove(lock_path(former));
-}
-
-void s3_lock::keep_renewing() {
-  for (auto ending = ending_.get_future(); ending.wait_for(lock_renewal_interval) == std::future_status::timeout;)
-    if (std::lock_guard lock{mutex_}; !renew() && is_lost_) // check() reports a failure that lasts.
-      return;
 }
 
 result<void> s3_lock::check() {

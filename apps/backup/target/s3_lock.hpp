@@ -9,10 +9,9 @@
 #pragma once
 
 #include "apps/backup/target/s3_client.hpp"
+#include "config/periodic_thread.hpp"
 
-#include <future>
 #include <mutex>
-#include <thread>
 
 namespace crema::cli {
 
@@ -41,7 +40,6 @@ private:
   result<std::vector<std::string>> find_rivals();
   /// @pre `mutex_` is locked.
   result<void> renew();
-  void keep_renewing();
 
   s3_client& client_;
   s3_client renewer_;
@@ -52,8 +50,7 @@ private:
   uint64_t renewal_ = 0;
   bool is_lost_ = false;
   std::atomic<std::chrono::seconds> safe_until_{};
-  std::promise<void> ending_;
-  std::thread thread_;
+  config::periodic_thread renewals_;
 };
 
 } // namespace crema::cli
