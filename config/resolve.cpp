@@ -2,9 +2,7 @@
 
 #include <sys/socket.h>
 
-#include <condition_variable>
-#include <mutex>
-#include <optional>
+#include <future>
 #include <system_error>
 #include <thread>
 
@@ -30,13 +28,6 @@ addresses nothing_now() {
   return result;
 }
 
-/// Shared with the thread that asks: nobody can tell it to stop, so it may outlive the question.
-struct lookup {
-  std::mutex mutex;
-  std::condition_variable answered;
-  std::optional<addresses> answer;
-};
-
 } // namespace
 
 addresses resolve(const std::string& host, const std::string& service, int flags, std::chrono::milliseconds limit,
@@ -44,25 +35,18 @@ addresses resolve(const std::string& host, const std::string& service, int flags
   constexpr std::chrono::milliseconds slice{50};
   if (auto result = ask(host, service, flags | AI_NUMERICHOST); result.error != EAI_NONAME)
     return result; // An address: nobody else is asked.
-  auto shared = std::make_shared<lookup>();
+  std::packaged_task<addresses()> lookup{[host, service, flags] { return ask(host, service, flags); }};
+  auto answer = lookup.get_future();
   try {
-    std::thread{[shared, host, service, flags] {
-      auto answer = ask(host, service, flags);
-      std::lock_guard<std::mutex> lock{shared->mutex};
-      shared->answer = std::move(answer);
-      shared->answered.notify_one();
-    }}.detach();
+    std::thread{std::move(lookup)}.detach(); // A lookup cannot be stopped, so its thread may outlive this call.
   } catch (const std::system_error&) {
     return nothing_now(); // No thread to be had.
   }
   auto deadline = std::chrono::steady_clock::now() + limit;
-  std::unique_lock<std::mutex> lock{shared->mutex};
-  while (!shared->answered.wait_for(lock, slice, [&] { return shared->answer.has_value(); })) {
-    if (std::chrono::steady_clock::now() >= deadline || (cancelled && cancelled())) {
+  while (answer.wait_for(slice) == std::future_status::timeout)
+    if (std::chrono::steady_clock::now() >= deadline || (cancelled && cancelled()))
       return nothing_now();
-    }
-  }
-  return std::move(*shared->answer);
+  return answer.get();
 }
 
 } // namespace crema::config
