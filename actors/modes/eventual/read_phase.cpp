@@ -117,7 +117,7 @@ void read_phase::on_answer(node_id from, replica_answer& answer) {
       answerer_ = from;
     if (witnesses_)
       witnesses_->on_object(answer.clock, answer.digest);
-    get_->object_received(from, std::move(answer.data), answer.digest, *this);
+    get_->object_received(from, std::move(answer.data), *this);
   } else if (answer.what == kind::digest && answer.clock != 0) {
     if (witnesses_)
       witnesses_->on_clock(from, answer.clock);

@@ -75,7 +75,7 @@ void get_quorum::start(get_outbox& out) {
   }
 }
 
-void get_quorum::object_received(node_id from, std::string object, uint64_t /*digest*/, get_outbox& out) {
+void get_quorum::object_received(node_id from, std::string object, get_outbox& out) {
   auto* x = find(from);
   if (x == nullptr || x->wanted == asked::nothing || x->failed || x->has_object)
     return;

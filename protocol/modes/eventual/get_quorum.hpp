@@ -69,8 +69,8 @@ public:
   /// Call once. If too few nodes are reachable or awaited, the read fails as no_quorum and nothing is sent.
   void start(get_outbox& out);
   /// The answer to send_get. A malformed object counts as a storage_failure of its sender.
-  /// @param object encoded and expanded, or empty. @param digest is ignored: it is computed from the object.
-  void object_received(node_id from, std::string object, uint64_t digest, get_outbox& out);
+  /// @param object encoded and expanded, or empty. Its digest is computed here.
+  void object_received(node_id from, std::string object, get_outbox& out);
   /// The answer to send_digest.
   void digest_received(node_id from, uint64_t digest, get_outbox& out);
   /// An awaited node has been linked.

@@ -37,8 +37,8 @@ struct set_reader final : get_outbox {
       std::transform(answers.begin(), answers.end(), answers.begin(), as_of_large_key);
     get_quorum get{conflict_rule::crdt, {first, second}, {true, true}, 2, 0, false, read_repair::none};
     get.start(*this);
-    get.object_received(first, answers[0], 0, *this);
-    get.object_received(second, answers[1], 0, *this);
+    get.object_received(first, answers[0], *this);
+    get.object_received(second, answers[1], *this);
     return read.judge(joined, get, in_foreground, owners.now_ms);
   }
   /// Leaves each of the two owners without a write of the other. The second lacks fewer.

@@ -97,7 +97,7 @@ struct started {
     get.start(out);
     out.take();
   }
-  void object(node_id from, const std::string& x) { get.object_received(from, x, digest_of(rule_, x), out); }
+  void object(node_id from, const std::string& x) { get.object_received(from, x, out); }
   void digest(node_id from, const std::string& x) { get.digest_received(from, digest_of(rule_, x), out); }
   conflict_rule rule_;
   recorder out;
@@ -339,19 +339,12 @@ TEST(GetQuorum, KeepsAnAnswerWhenItsOwnerIsLostAfterwards) {
 TEST(GetQuorum, TreatsAMalformedObjectAsAFailureOfItsOwner) {
   for (const auto& bad : {std::string("garbage"), lww(5).substr(0, 9), siblings({{1, 1}})}) {
     started x(2);
-    x.get.object_received(a, bad, 1, x.out);
+    x.get.object_received(a, bad, x.out);
     EXPECT_EQ(x.out.take(), words{"get 3"});
     started all(3);
-    all.get.object_received(a, bad, 1, all.out);
+    all.get.object_received(a, bad, all.out);
     EXPECT_EQ(all.out.take(), words{"failed storage_failure 0/3"});
   }
-}
-
-TEST(GetQuorum, BelievesTheObjectMoreThanWhatIsSaidOfIt) {
-  started x(2);
-  x.get.object_received(a, lww(5), 12345, x.out);
-  x.digest(b, lww(5));
-  EXPECT_EQ(x.out.take(), words{"object"});
 }
 
 TEST(GetQuorum, HedgesWithOneMoreOwnerPerCall) {
@@ -365,7 +358,7 @@ TEST(GetQuorum, HedgesWithOneMoreOwnerPerCall) {
   EXPECT_EQ(out.take(), words{"get 4"});
   get.hedge(out);
   EXPECT_EQ(out.take(), words{});
-  get.object_received(node_id{4}, lww(5), lww_digest(5), out);
+  get.object_received(node_id{4}, lww(5), out);
   EXPECT_EQ(out.take(), words{"object"});
   get.hedge(out);
   EXPECT_EQ(out.take(), words{});
@@ -383,7 +376,7 @@ TEST(GetQuorum, ReplacesAStragglerOnceAnotherHasAnswered) {
   EXPECT_TRUE(get.replace_stragglers([](node_id) { return false; }, out));
   EXPECT_EQ(out.take(), words{});
   get.replace_stragglers(is_straggler, out);
-  get.object_received(f, "", 0, out);
+  get.object_received(f, "", out);
   EXPECT_EQ(out.take(), (words{"get 4", "object"}));
   EXPECT_EQ(get.answering_owner(), b);
 }
@@ -396,7 +389,7 @@ TEST(GetQuorum, WaitsForAStragglerWithoutAFallbackOrWithPR) {
     get.start(out);
     get.digest_received(b, 0, out);
     EXPECT_FALSE(get.replace_stragglers([](node_id) { return true; }, out));
-    get.object_received(a, "", 0, out);
+    get.object_received(a, "", out);
     EXPECT_EQ(out.take(), (words{"get 1", "digest 2", "object"}));
   }
 }
@@ -449,10 +442,10 @@ TEST(GetQuorum, AsksAFallbackWhenThereAreNotEnoughOwners) {
   get_quorum get(conflict_rule::lww, {a, b, c}, {false, true, false}, 2);
   get.start(out);
   EXPECT_EQ(out.take(), (words{"get 2", "digest 4"}));
-  get.object_received(b, "", 0, out);
+  get.object_received(b, "", out);
   get.digest_received(f, lww_digest(5), out);
   EXPECT_EQ(out.take(), words{"get 4"});
-  get.object_received(f, lww(5), lww_digest(5), out);
+  get.object_received(f, lww(5), out);
   EXPECT_EQ(out.take(), (words{"object", "repair 2 from 4"}));
 }
 
@@ -471,9 +464,9 @@ TEST(GetQuorum, NeverRepairsAFallback) {
   out.fallbacks = {f};
   get_quorum get(conflict_rule::lww, {a, b}, {true, false}, 2);
   get.start(out);
-  get.object_received(a, lww(5), lww_digest(5), out);
+  get.object_received(a, lww(5), out);
   get.digest_received(f, 0, out);
-  get.object_received(f, "", 0, out);
+  get.object_received(f, "", out);
   EXPECT_EQ(out.object, lww(5));
   EXPECT_TRUE(out.repaired.empty());
   EXPECT_TRUE(get.done());
@@ -600,9 +593,9 @@ TEST(GetQuorum, InTheForegroundAFallbackIsTakenAsItIs) {
   out.fallbacks = {f};
   get_quorum get(conflict_rule::lww, {a, b}, {true, false}, 2, 0, false, read_repair::foreground);
   get.start(out);
-  get.object_received(a, lww(5), lww_digest(5), out);
+  get.object_received(a, lww(5), out);
   get.digest_received(f, 0, out);
-  get.object_received(f, "", 0, out);
+  get.object_received(f, "", out);
   EXPECT_EQ(out.object, lww(5));
 }
 
@@ -739,7 +732,7 @@ private:
     bool asked = asked_object || asked_digest;
     const auto& state = state_[who];
     if (asked_object ? below(4) != 0 : below(20) == 0) {
-      get_.object_received(who, state, digest_of(rule_, state), out_);
+      get_.object_received(who, state, out_);
       if (failed_.count(who) == 0 && asked)
         gave_object_.insert(who);
     } else if (asked_digest || below(20) == 0) {
@@ -804,7 +797,7 @@ private:
       for (auto id : std::vector<node_id>(out_.digests))
         get_.digest_received(id, digest_of(rule_, state_[id]), out_);
       for (auto id : std::vector<node_id>(out_.gets))
-        get_.object_received(id, state_[id], digest_of(rule_, state_[id]), out_);
+        get_.object_received(id, state_[id], out_);
     }
     ASSERT_EQ(out_.replies, 1);
     ASSERT_TRUE(get_.done());
@@ -880,7 +873,7 @@ TEST(GetQuorum, AsksAnAwaitedOwnerAsSoonAsItIsThere) {
   EXPECT_EQ(out.take(), words{"get 1"}) << "A fallback knows nothing of what the others have.";
   get.arrived(c, out);
   EXPECT_EQ(out.take(), words{"digest 3"});
-  get.object_received(a, lww(5), lww_digest(5), out);
+  get.object_received(a, lww(5), out);
   get.digest_received(c, lww_digest(5), out);
   EXPECT_EQ(out.take(), words{"object"});
 }
