@@ -3,9 +3,8 @@
 //   past       u64 newest time | count, u64 replica ids in order | count, partitions in order
 //              | unless all are 0: vacating, sole source | count, summaries in order
 //   summary    bucket | size, bitmap of the present members | age
-//   partition  (bucket << 16 | partition), less that of the one before | count, writes in order | count, ranges in
-//   order
-//              | if there are ranges: age of the newest of them
+//   partition  (bucket << 16 | partition), less that of the one before | count, writes in order
+//              | count, ranges in order | if there are ranges: age of the newest of them
 //   write      mark of the key | number of the replica id | counter | age
 //   range      2 * number of the replica id, + 1 if it begins at 1 | if not: first counter | last - first
 //
