@@ -38,13 +38,6 @@ claim_deal::rows claim_deal::run() {
   return std::move(owners_);
 }
 
-uint64_t claim_deal::scatter(uint32_t p, uint32_t m) {
-  uint64_t x = (uint64_t{p} << 32 | m) + 0x9E3779B97F4A7C15; // SplitMix64 (Steele et al. 2014).
-  x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9;
-  x = (x ^ (x >> 27)) * 0x94D049BB133111EB;
-  return x ^ (x >> 31);
-}
-
 // -- One partition --
 
 void claim_deal::look_at(uint32_t p) {

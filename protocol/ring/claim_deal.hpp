@@ -10,6 +10,7 @@
 //   n4 has 1 too many   n4 -p17-> n2 -p3-> n9   n9 has room: p17 goes from n4 to n2, and p3 from n2 to n9
 #pragma once
 
+#include "base/split_mix.hpp"
 #include "protocol/ring/claim_spread.hpp"
 
 #include <algorithm>
@@ -37,8 +38,6 @@ private:
   static constexpr int8_t no_edge = 2;
   static constexpr uint32_t nobody = UINT32_MAX;
 
-  /// Spreads choices that are otherwise equal, so that the partitions of a node have many different co-owners.
-  static uint64_t scatter(uint32_t p, uint32_t m);
   static bool contains(const std::vector<uint32_t>& row, uint32_t m) {
     return std::find(row.begin(), row.end(), m) != row.end();
   }

@@ -1,5 +1,7 @@
 #include "protocol/ring/claim_groups.hpp"
 
+#include "base/split_mix.hpp"
+
 #include <algorithm>
 #include <cassert>
 #include <set>
@@ -54,13 +56,6 @@ private:
   using shifts = std::set<shift>;
   static constexpr int64_t out_of_quota = int64_t{1} << 32; // More than all copies cost.
   static constexpr uint32_t none = UINT32_MAX;
-
-  static uint64_t scatter(uint64_t p, uint64_t g) {
-    uint64_t x = (p << 32 | g) + 0x9E3779B97F4A7C15; // SplitMix64 (Steele et al. 2014).
-    x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9;
-    x = (x ^ (x >> 27)) * 0x94D049BB133111EB;
-    return x ^ (x >> 31);
-  }
 
   shift shift_of(uint32_t p, uint32_t from, uint32_t to) const {
     return {costs_[p][to] - costs_[p][from], scatter(p, to), p};

@@ -3,6 +3,8 @@
 // std::uniform_int_distribution.
 #pragma once
 
+#include "base/split_mix.hpp"
+
 #include <cstddef>
 #include <cstdint>
 
@@ -11,12 +13,7 @@ namespace crema::simulation {
 class random_stream {
 public:
   explicit random_stream(uint64_t seed) : state_(seed) {}
-  uint64_t next() {
-    auto z = state_ += 0x9E3779B97F4A7C15ULL;
-    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9ULL;
-    z = (z ^ (z >> 27)) * 0x94D049BB133111EBULL;
-    return z ^ (z >> 31);
-  }
+  uint64_t next() { return next_split_mix(state_); }
   /// 0 .. bound-1; 0 if bound is 0.
   uint64_t below(uint64_t bound) { return bound == 0 ? 0 : next() % bound; }
   /// low .. high, both included.
