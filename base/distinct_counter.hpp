@@ -3,6 +3,8 @@
 // `depth` zero bits, one bit more whenever they become too many.
 #pragma once
 
+#include "base/containers.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -21,8 +23,7 @@ public:
     kept_.insert(hash);
     while (kept_.size() > kept_max) {
       ++depth_;
-      for (auto x = kept_.begin(); x != kept_.end();)
-        x = sampled(*x) ? std::next(x) : kept_.erase(x);
+      erase_if(kept_, [&](const auto& x) { return !sampled(x); });
     }
   }
 

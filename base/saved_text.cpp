@@ -30,7 +30,7 @@ std::vector<saved_line> lines_with_text(const std::vector<std::string_view>& all
 template <class Condition>
 std::vector<saved_line> without_lines(std::vector<saved_line> lines, Condition is_left_out) {
   auto fits = [&is_left_out](const saved_line& x) { return is_left_out(without_blanks(x.text)); };
-  lines.erase(std::remove_if(lines.begin(), lines.end(), fits), lines.end());
+  erase_if(lines, fits);
   return lines;
 }
 

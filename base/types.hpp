@@ -1,6 +1,8 @@
 // The words that every part of crema shares (docs/internals/eventual.md).
 #pragma once
 
+#include "base/containers.hpp"
+
 #include <cstdint>
 #include <string>
 #include <string_view>

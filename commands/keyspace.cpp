@@ -210,8 +210,7 @@ listed_page keyspace::list(const listed_range& range, size_t count) {
   auto page = is_flushed_ ? listed_page{} : stored_.list(range, count);
   auto& keys = page.keys;
   meter().charge_items(keys.size());
-  keys.erase(std::remove_if(keys.begin(), keys.end(), [this](const auto& key) { return changed_.count(key) > 0; }),
-             keys.end());
+  erase_if(keys, [this](const auto& key) { return changed_.count(key) > 0; });
   auto unchanged = keys.size();
   listed_range covered{range.after, page.ended.value_or(range.until)};
   for (auto x = changed_.upper_bound(range.after);

@@ -68,7 +68,7 @@ result<void> copied_tables::free_before(const std::string& next) {
     if (code && code != std::errc::no_such_file_or_directory)
       return fail(x.path + ": cannot be freed: " + code.message());
   }
-  tables_.erase(std::remove_if(tables_.begin(), tables_.end(), is_passed), tables_.end());
+  erase_if(tables_, is_passed);
   return {};
 }
 

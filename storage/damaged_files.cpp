@@ -170,7 +170,7 @@ result<read_files> read_database_files(const std::string& directory) {
 
 void read_again(read_files& files) {
   auto& all = files.unreadable;
-  all.erase(std::remove_if(all.begin(), all.end(), can_be_read), all.end());
+  erase_if(all, can_be_read);
 }
 
 result<void> forget_damage(const std::string& directory) {

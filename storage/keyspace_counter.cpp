@@ -96,8 +96,7 @@ void keyspace_counter::sample(std::set<bucket_id> buckets,
 
 std::vector<keyspace_counter::bucket_sample> keyspace_counter::count(const std::function<bool(bucket_id)>& is_wanted) {
   auto begun = clock::now();
-  for (auto x = samples_.begin(); x != samples_.end();)
-    x = begun >= x->second.good_until ? samples_.erase(x) : std::next(x);
+  erase_if(samples_, [&](const auto& x) { return begun >= x.second.good_until; });
   auto buckets = places_to_count(*store_);
   std::vector<bucket_id> outdated;
   for (const auto& [bucket, places] : buckets)

@@ -51,8 +51,7 @@ void sync_points::note_report(size_t shard) {
 
 void sync_points::forget_unused() {
   auto now = ctx_.now();
-  for (auto i = points_.begin(); i != points_.end();)
-    i = now - i->second.asked > sync_point_kept ? points_.erase(i) : std::next(i);
+  erase_if(points_, [&](const auto& i) { return now - i.second.asked > sync_point_kept; });
 }
 
 } // namespace crema

@@ -355,9 +355,7 @@ void sync_sessions::probe_stuck() {
 }
 
 void sync_sessions::stop_waiting_for(node_id peer) {
-  auto forget = [peer](auto& due) {
-    due.erase(std::remove_if(due.begin(), due.end(), [peer](const auto& t) { return t.from == peer; }), due.end());
-  };
+  auto forget = [peer](auto& due) { erase_if(due, [peer](const auto& t) { return t.from == peer; }); };
   forget(refills_due_);
   forget(catch_ups_due_);
   auto running = sessions_; // A copy, because a session that ends is erased from sessions_.

@@ -162,11 +162,9 @@ private:
     for (const auto& node : nodes_)
       if (is_non_member(node))
         std::cout << members->explain(node.config->name, !has_ended(node)) << "\n";
-    ended_.erase(
-        std::remove_if(ended_.begin(), ended_.end(), [&](const ended_node& end) { return is_non_member(end.node); }),
-        ended_.end());
+    erase_if(ended_, [&](const ended_node& end) { return is_non_member(end.node); });
     for (auto* list : {&waiting_, &nodes_})
-      list->erase(std::remove_if(list->begin(), list->end(), is_non_member), list->end());
+      erase_if(*list, is_non_member);
   }
 
   bool has_ended(const starting_node& node) const {

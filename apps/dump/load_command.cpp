@@ -235,7 +235,7 @@ private:
 
   bool load(uint64_t number, record& x) {
     auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
-    x.values.erase(std::remove_if(x.values.begin(), x.values.end(), is_over), x.values.end());
+    erase_if(x.values, is_over);
     auto has_expired = x.values.empty() && !x.part;
     expired_ += has_expired ? 1 : 0;
     if (has_expired && !reader_.was_command())

@@ -83,7 +83,7 @@ result<snapshot_dumper::outcome> snapshot_dumper::dump(snapshot_scan& scan) {
   while (scan.has_more()) {
     auto reads_few = match_ != "*" || passed.keys + snapshot_scan::page_keys_max < before.keys;
     CREMA_TRY(auto page, scan.next(reads_few ? snapshot_scan::page_keys_max : nodes_.page_keys()));
-    page.erase(std::remove_if(page.begin(), page.end(), is_unwanted), page.end());
+    erase_if(page, is_unwanted);
     auto first_new = page.begin();
     while (first_new != page.end() && passed.keys < before.keys)
       passed.add(*first_new++);

@@ -177,8 +177,7 @@ result<void> batch_writer::commit() {
       now.position = reached_;
       now.selected_db = reached_db_;
     }
-    for (auto one = now.ahead.begin(); one != now.ahead.end();)
-      one = one->second <= now.position ? now.ahead.erase(one) : std::next(one);
+    erase_if(now.ahead, [&](const auto& one) { return one.second <= now.position; });
     CREMA_CHECK(begin(*x.bucket, x.commands));
   }
   return {};

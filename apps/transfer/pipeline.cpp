@@ -313,8 +313,7 @@ bool pipeline::take_answer() {
 void pipeline::drop_unrepeatable() {
   for (const auto& x : waiting_)
     waiting_bytes_ -= x.repeatable ? 0 : size_of(x);
-  waiting_.erase(std::remove_if(waiting_.begin(), waiting_.end(), [](const auto& x) { return !x.repeatable; }),
-                 waiting_.end());
+  erase_if(waiting_, [](const auto& x) { return !x.repeatable; });
 }
 
 bool pipeline::try_again(const std::string& cause) {

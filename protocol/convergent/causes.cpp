@@ -25,8 +25,7 @@ void causes::add(const dot& id, timestamp time) {
 }
 
 void causes::forget(timestamp settled) {
-  latest.erase(std::remove_if(latest.begin(), latest.end(), [settled](const write& x) { return x.time <= settled; }),
-               latest.end());
+  erase_if(latest, [settled](const write& x) { return x.time <= settled; });
 }
 
 dot_clock causes::needed_before(const dot& id) const {

@@ -116,9 +116,8 @@ struct slot_content {
   /// Asks `keeps` once for each cell and live run, and drops all other runs. @returns false if nothing is left.
   template <class Predicate>
   bool keep_items(Predicate keeps) {
-    cells.erase(std::remove_if(cells.begin(), cells.end(), [&](const cell& x) { return !keeps(x); }), cells.end());
-    runs.erase(std::remove_if(runs.begin(), runs.end(), [&](const run& x) { return !x.is_live() || !keeps(x); }),
-               runs.end());
+    erase_if(cells, [&](const cell& x) { return !keeps(x); });
+    erase_if(runs, [&](const run& x) { return !x.is_live() || !keeps(x); });
     return !cells.empty() || !runs.empty();
   }
 };

@@ -74,7 +74,7 @@ std::optional<std::string> without_collected(std::string_view object, std::strin
       return x.is_live() && other_clock.contains(x.last_write()) &&
              std::none_of(kept.runs.begin(), kept.runs.end(), [&x](const run& y) { return y.id == x.id; });
     };
-    content.runs.erase(std::remove_if(content.runs.begin(), content.runs.end(), is_collected), content.runs.end());
+    erase_if(content.runs, is_collected);
     out.add(slot.name, content, slot.seen);
   }
   return in.ok() && beside.ok() ? std::optional{out.take_stored()} : std::nullopt;

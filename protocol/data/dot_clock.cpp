@@ -233,8 +233,7 @@ void dot_clock::subtract(const dot_clock& other) {
       else
         mine.subtract(*theirs);
     }
-  entries_.erase(std::remove_if(entries_.begin(), entries_.end(), [](const entry& x) { return x.empty(); }),
-                 entries_.end());
+  erase_if(entries_, [](const entry& x) { return x.empty(); });
 }
 
 void dot_clock::meet(const dot_clock& other) {

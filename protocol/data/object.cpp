@@ -142,8 +142,7 @@ siblings_object without_known(siblings_object expanded, const dot_clock& mine) {
     for (const auto& s : expanded.siblings)
       expanded.seen.remove(s.id);
   auto known = [&](const sibling& s) { return mine.contains(s.id); };
-  expanded.siblings.erase(std::remove_if(expanded.siblings.begin(), expanded.siblings.end(), known),
-                          expanded.siblings.end());
+  erase_if(expanded.siblings, known);
   return expanded;
 }
 

@@ -203,11 +203,8 @@ dot_clock past::of_partition(vnode_id where) const {
 }
 
 void past::part::forget(timestamp settled, const dot_clock* everywhere) {
-  writes.erase(std::remove_if(writes.begin(), writes.end(),
-                              [&](const write& w) {
-                                return w.time <= settled || (everywhere != nullptr && everywhere->contains(w.id));
-                              }),
-               writes.end());
+  erase_if(writes,
+           [&](const write& w) { return w.time <= settled || (everywhere != nullptr && everywhere->contains(w.id)); });
   if (everywhere != nullptr)
     rest.subtract(*everywhere);
   if (newest <= settled)

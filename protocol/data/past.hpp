@@ -85,7 +85,7 @@ public:
   }
   template <class Predicate>
   void forget_summaries(Predicate is_needless) {
-    summaries_.erase(std::remove_if(summaries_.begin(), summaries_.end(), is_needless), summaries_.end());
+    erase_if(summaries_, is_needless);
   }
   /// Replaces the entries that are in `writes` by one summary per bucket, in all buckets or `only` in one.
   void summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes,
@@ -94,8 +94,7 @@ public:
   template <class Predicate>
   void keep_buckets(Predicate exists) {
     forget_summaries([&exists](const write_summary& x) { return !exists(x.bucket); });
-    for (auto p = parts_.begin(); p != parts_.end();)
-      p = exists(p->first.bucket) ? std::next(p) : parts_.erase(p);
+    erase_if(parts_, [&](const auto& p) { return !exists(p.first.bucket); });
   }
   /// Drops each write that loses to another write of the same key. Siblings stay: a write does not always replace the
   /// writes that its predecessor replaced.

@@ -292,10 +292,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
     x->past.clear();
   result.past_stays = !x->past.empty() && due == past_due;
   auto had_values = !x->siblings.empty();
-  x->siblings.erase(
-      std::remove_if(x->siblings.begin(), x->siblings.end(),
-                     [&](const sibling& s) { return expired(s.expires_at, expired_ms) && clock_.contains(s.id); }),
-      x->siblings.end());
+  erase_if(x->siblings, [&](const sibling& s) { return expired(s.expires_at, expired_ms) && clock_.contains(s.id); });
   strip(*x, clock_);
   result.erase = x->empty();
   result.expired = had_values && x->siblings.empty();

@@ -218,7 +218,7 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
     if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
       holders.assign(roles->second.in_sync.begin(), roles->second.in_sync.end());
     if (auto lacking = incomplete.find({bucket.id, partition}); lacking != incomplete.end())
-      holders.erase(std::remove_if(holders.begin(), holders.end(), is_one_of(lacking->second)), holders.end());
+      erase_if(holders, is_one_of(lacking->second));
     auto live = std::min(wanted, static_cast<size_t>(std::count_if(holders.begin(), holders.end(), is_one_of(able))));
     if (wanted - live >= worst.wanted - worst.live)
       worst = {live, wanted};

@@ -19,8 +19,7 @@ void awaited_members::begin(const ring& first, node_id self, monotonic now) {
 }
 
 void awaited_members::on_ring(const ring& older, const ring& newer, monotonic now) {
-  for (auto x = until_.begin(); x != until_.end();)
-    x = newer.find(x->first) == nullptr ? until_.erase(x) : std::next(x);
+  erase_if(until_, [&](const auto& x) { return newer.find(x.first) == nullptr; });
   for (const auto& m : newer.members)
     if (older.find(m.id) == nullptr)
       await(m.id, now);

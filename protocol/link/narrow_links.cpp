@@ -41,8 +41,7 @@ void narrow_links::on_heartbeat(node_id node, std::chrono::nanoseconds round_tri
 
 uint64_t narrow_links::lowest_rate(monotonic now) {
   constexpr std::chrono::milliseconds backlog_kept{600};
-  for (auto x = backlogs_.begin(); x != backlogs_.end();)
-    x = now > x->second.seen + backlog_kept ? backlogs_.erase(x) : std::next(x);
+  erase_if(backlogs_, [&](const auto& x) { return now > x.second.seen + backlog_kept; });
   uint64_t rate = UINT64_MAX;
   for (const auto& [node, x] : backlogs_)
     rate = std::min(rate, x.rate);

@@ -51,8 +51,7 @@ void relay_routes::on_reached(node_id peer, std::vector<node_id> nodes) {
 }
 
 std::vector<relay_routes::change> relay_routes::update(monotonic now) {
-  for (auto x = detours_.begin(); x != detours_.end();)
-    x = x->second.relays.empty() ? detours_.erase(x) : std::next(x);
+  erase_if(detours_, [](const auto& x) { return x.second.relays.empty(); });
   auto before = std::exchange(routes_, {});
   std::vector<change> changes;
   for (auto& [node, x] : detours_) {

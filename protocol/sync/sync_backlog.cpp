@@ -33,8 +33,8 @@ void sync_backlog::update(const sync_mirror& mirror) {
           clock.join(note->clock);
   }
   auto& goal = *goal_;
-  for (auto x = goal.begin(); x != goal.end();) // Peers report only on the vnodes that this node still has.
-    x = mirror.own.count(x->first) == 0 ? goal.erase(x) : std::next(x);
+  // Peers report only on the vnodes that this node still has.
+  erase_if(goal, [&](const auto& x) { return mirror.own.count(x.first) == 0; });
   behind_.clear();
   for (const auto& [node, writes] : lacking(mirror, goal))
     if (node == mirror.self || up_.count(node) > 0)

@@ -21,8 +21,7 @@ std::vector<node_id> other_row(const ring& x, const ring_table& table, size_t p)
 void drop_strangers(const ring& x, kept_rows& rows) {
   for (auto own = rows.begin(); own != rows.end();) {
     auto& row = own->second;
-    row.erase(std::remove_if(row.begin(), row.end(), [&x](node_id node) { return x.find(node) == nullptr; }),
-              row.end());
+    erase_if(row, [&x](node_id node) { return x.find(node) == nullptr; });
     own = row.empty() || x.find_bucket(own->first.bucket) == nullptr ? rows.erase(own) : std::next(own);
   }
 }
@@ -54,8 +53,7 @@ void note_kept_changes(const ring& now, ring& after) {
 
 void review_buckets(const ring& now, ring& after) {
   review_sharding(now, after);
-  for (auto x = after.roles.begin(); x != after.roles.end();)
-    x = after.find_bucket(x->first.bucket) != nullptr ? std::next(x) : after.roles.erase(x);
+  erase_if(after.roles, [&](const auto& x) { return after.find_bucket(x.first.bucket) == nullptr; });
   if (!after.joint() && !after.unsettled.empty())
     resume_settling(after);
   if (!after.joint() && after.former.empty())

@@ -160,7 +160,7 @@ private:
   ring_table left_of(const ring_table& table) const {
     auto rows = table;
     for (auto& row : rows)
-      row.erase(std::remove_if(row.begin(), row.end(), [this](node_id x) { return lost_.count(x) > 0; }), row.end());
+      erase_if(row, [this](node_id x) { return lost_.count(x) > 0; });
     return rows;
   }
 

@@ -35,7 +35,7 @@ public:
       for (size_t i = 0; i < std::min<size_t>(width_, row.size()); ++i)
         if (is_vacated(row[i]))
           fill(p, i);
-      row.erase(std::remove_if(row.begin(), row.end(), is_vacated), row.end());
+      erase_if(row, is_vacated);
     }
     return std::move(table_);
   }

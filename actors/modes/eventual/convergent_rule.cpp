@@ -295,7 +295,7 @@ private:
       return true;
     }
     auto& all = counts_.removals;
-    all.erase(std::remove_if(all.begin(), all.end(), [](const auto& entry) { return entry.expired(); }), all.end());
+    erase_if(all, [](const auto& entry) { return entry.expired(); });
     removal_ = std::make_shared<const operation*>(&op_);
     all.emplace_back(removal_);
     return false;

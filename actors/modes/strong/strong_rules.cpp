@@ -345,9 +345,7 @@ void strong_rules::answer(const answer_fn& answer) {
       has_waiters ? ++with_waiters_ : --with_waiters_;
     x->busy = x->partition->is_busy();
   }
-  held_.busy.erase(
-      std::remove_if(held_.busy.begin(), held_.busy.end(), [](const held_partition* x) { return !x->busy; }),
-      held_.busy.end());
+  erase_if(held_.busy, [](const held_partition* x) { return !x->busy; });
 }
 
 void strong_rules::publish_events(vnode_id id, protocol::strong::primary& primary) {

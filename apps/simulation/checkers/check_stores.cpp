@@ -19,7 +19,7 @@ constexpr const char* exact_clock = "clock and state agree";
 std::vector<stored_vnode> synced_vnodes(const evidence& e, const storage::store& store) {
   auto all = vnodes_of(store);
   auto strong = [&e](const stored_vnode& x) { return e.bucket(x.id.bucket).has_primaries(); };
-  all.erase(std::remove_if(all.begin(), all.end(), strong), all.end());
+  erase_if(all, strong);
   return all;
 }
 
@@ -173,9 +173,7 @@ std::string state_of(const storage::store& store, vnode_id vnode, const key_mode
   auto x = protocol::decode_siblings(stored);
   if (!x)
     return stored;
-  x->siblings.erase(std::remove_if(x->siblings.begin(), x->siblings.end(),
-                                   [&](const auto& s) { return protocol::expired(s.expires_at, now_ms); }),
-                    x->siblings.end());
+  erase_if(x->siblings, [&](const auto& s) { return protocol::expired(s.expires_at, now_ms); });
   // What it names as replaced although the clock lacks it may have been lost with a disk, and is nowhere.
   x->seen = {};
   return x->empty() ? std::string{} : protocol::encode_siblings(*x);

@@ -118,7 +118,7 @@ bool has_nodes_for_job(const situation& s) {
       return true;
     for (auto& set : partition.sets) {
       auto is_removed = [&s](size_t n) { return s.nodes[n].is == standing::removed; };
-      set.nodes.erase(std::remove_if(set.nodes.begin(), set.nodes.end(), is_removed), set.nodes.end());
+      erase_if(set.nodes, is_removed);
       if (count_of(set.nodes, [&](size_t n) { return !is_ready(s.nodes[n]); }) > 0)
         return false;
     }

@@ -64,7 +64,7 @@ public:
       return;
     if (lww_) {
       add_second_rounds(requests);
-      alone.erase(std::remove_if(alone.begin(), alone.end(), [&](size_t n) { return requests.match(n); }), alone.end());
+      erase_if(alone, [&](size_t n) { return requests.match(n); });
     }
     for (auto n : alone)
       report(n, requests.edges(n));

@@ -58,8 +58,7 @@ std::vector<std::set<std::string>> partition_probes::keys_on(size_t node) const 
 
 void partition_probes::keep_only(size_t partition, const std::set<std::string>& keys) {
   auto& all = acknowledged_[partition];
-  all.erase(std::remove_if(all.begin(), all.end(), [&keys](const auto& key) { return keys.count(key) == 0; }),
-            all.end());
+  erase_if(all, [&keys](const auto& key) { return keys.count(key) == 0; });
 }
 
 /// The value of each key is the key itself.

@@ -15,7 +15,7 @@ std::vector<node_id> primary_candidates(const ring& known, vnode_id vnode) {
   auto nodes = owners_to_be(known, vnode);
   auto prefer = [&nodes](auto is_better) {
     if (std::any_of(nodes.begin(), nodes.end(), is_better))
-      nodes.erase(std::remove_if(nodes.begin(), nodes.end(), std::not_fn(is_better)), nodes.end());
+      erase_if(nodes, std::not_fn(is_better));
   };
   if (auto roles = known.roles.find(vnode); roles != known.roles.end())
     prefer([&](node_id x) { return roles->second.in_sync.count(x) > 0; });

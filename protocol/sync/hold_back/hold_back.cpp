@@ -57,8 +57,7 @@ bool hold_back::on_ring(ring_ptr ring) {
   auto before = std::exchange(ring_, std::move(ring));
   if (ring_->has_placement_of(*before))
     return false;
-  for (auto x = down_.begin(); x != down_.end();)
-    x = ring_->find(x->first) == nullptr ? down_.erase(x) : std::next(x);
+  erase_if(down_, [&](const auto& x) { return ring_->find(x.first) == nullptr; });
   update_members();
   forget_writes(); // Replicas would refuse some of them as stale.
   return true;

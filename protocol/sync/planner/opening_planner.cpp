@@ -29,7 +29,7 @@ bool has_met_enough(const sync_mirror& m, const own_vnode& v, std::optional<uint
   auto owners = m.owners_of(v.id);
   auto is_remote = [&m](node_id x) { return m.distances.is_remote(x); };
   if (planted(bug::copy_meets_only_zone))
-    owners.erase(std::remove_if(owners.begin(), owners.end(), is_remote), owners.end());
+    erase_if(owners, is_remote);
   auto met_note = [&](node_id owner) { // Null unless this vnode has all that the owner had when it was asked.
     const auto* note = m.note_of_linked(owner, v.id);
     auto is_met = owner == m.self || (note != nullptr && note->role == vnode_role::owner &&
@@ -155,8 +155,7 @@ bool opening_planner::meet_owners(const sync_mirror& m, const own_vnode& v) {
 }
 
 void opening_planner::on_ring(const sync_mirror& m, vnode_id vnode, const ring& before) {
-  for (auto x = partners_.begin(); x != partners_.end();)
-    x = m.owns(*x, vnode) ? std::next(x) : partners_.erase(x);
+  erase_if(partners_, [&](const auto& x) { return !m.owns(x, vnode); });
   // A report from before a change of owners may lack writes that a quorum has acknowledged.
   if (asked_ && m.ring->since_of(vnode.partition) > before.since_of(vnode.partition))
     asked_ = m.asked;

@@ -67,7 +67,7 @@ transfer_planner::need transfer_planner::plan_whole(const sync_mirror& m, const 
   if (auto tries = 2 * logs.size(); failures_ > failures_past_ && (failures_ - failures_past_) % (tries + 1) == tries &&
                                     !std::all_of(sources.begin(), sources.end(), has_log)) {
     logs.clear();
-    sources.erase(std::remove_if(sources.begin(), sources.end(), has_log), sources.end());
+    erase_if(sources, has_log);
   }
   if (logs.empty() && !sources.empty()) {
     plan_refill(m, v, std::move(sources), out);
@@ -110,7 +110,7 @@ void transfer_planner::plan_refill(const sync_mirror& m, const own_vnode& v, std
                                    sync_plan& out) const {
   auto is_vacated = [&m](node_id x) { return m.ring->is_vacated(x); };
   if (!std::all_of(sources.begin(), sources.end(), is_vacated))
-    sources.erase(std::remove_if(sources.begin(), sources.end(), is_vacated), sources.end());
+    erase_if(sources, is_vacated);
   if (auto ordered = nearest_first(m, v.id, std::move(sources), std::nullopt); !ordered.empty())
     out.refills.push_back({v.id, ordered.front(), is_whole(v.state)});
 }

@@ -120,7 +120,7 @@ absence_note absence_survey::note_for(const sync_mirror& mirror, node_id peer) c
   note.has_doubts = !shards_in_doubt_.empty();
   auto finds_it_too = [&](const auto& x) { return !mirror.is_causal(x.first) || mirror.holds(peer, x.first); };
   for (auto* list : {&note.everywhere, &note.present})
-    list->erase(std::remove_if(list->begin(), list->end(), finds_it_too), list->end());
+    erase_if(*list, finds_it_too);
   return note;
 }
 

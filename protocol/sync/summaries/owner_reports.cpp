@@ -26,8 +26,7 @@ void owner_reports::add(node_id peer, owner_report report) {
 
 void owner_reports::keep_members(const ring& now) {
   for (auto* all : {&reports_, &pinned_})
-    for (auto x = all->begin(); x != all->end();)
-      x = now.find(x->first) != nullptr ? std::next(x) : all->erase(x);
+    erase_if(*all, [&](const auto& x) { return now.find(x.first) == nullptr; });
 }
 
 timestamp owner_reports::met(const own_copy& copy, node_id owner, bool without_doubts) const {

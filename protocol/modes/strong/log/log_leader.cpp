@@ -48,8 +48,7 @@ void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners,
   auto all = owners_;
   all.insert(roles_.in_sync.begin(), roles_.in_sync.end());
   all.erase(self_);
-  for (auto x = followers_.begin(); x != followers_.end();)
-    x = all.count(x->first) > 0 ? std::next(x) : followers_.erase(x);
+  erase_if(followers_, [&](const auto& x) { return all.count(x.first) == 0; });
   for (auto node : roles_.in_sync)
     if (node != self_ && reading_.find(node) == reading_.end()) // Another primary may have let it read.
       reading_[node] = began_ + reads_at_most;

@@ -1,5 +1,7 @@
 #include "protocol/modes/strong/log/log_runs.hpp"
 
+#include "base/containers.hpp"
+
 #include <algorithm>
 #include <cassert>
 

@@ -196,12 +196,9 @@ reply snapshots::export_key(const held& x, const std::string& key, uint64_t curs
 void snapshots::on_time(lease_instant now) {
   for (auto& x : open_)
     x.idle_since = x.idle_since.value_or(now);
-  open_.erase(std::remove_if(open_.begin(), open_.end(),
-                             [now](const held& x) {
-                               return now - x.idle_since.value_or(now) >
-                                      (x.is_for_listing ? listing_idle_max : idle_max);
-                             }),
-              open_.end());
+  erase_if(open_, [now](const held& x) {
+    return now - x.idle_since.value_or(now) > (x.is_for_listing ? listing_idle_max : idle_max);
+  });
 }
 
 } // namespace crema::protocol::strong

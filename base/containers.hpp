@@ -1,0 +1,21 @@
+// Searching and erasing in a whole container, which C++17 offers only through pairs of iterators.
+#pragma once
+
+#include <algorithm>
+#include <iterator>
+#include <type_traits>
+
+namespace crema {
+
+/// As in C++20: keeps the order, and asks about each element once.
+template <class Container, class Condition>
+void erase_if(Container& all, Condition is_erased) {
+  using category = typename std::iterator_traits<decltype(all.begin())>::iterator_category;
+  if constexpr (std::is_base_of_v<std::random_access_iterator_tag, category>)
+    all.erase(std::remove_if(all.begin(), all.end(), is_erased), all.end());
+  else
+    for (auto x = all.begin(); x != all.end();)
+      x = is_erased(*x) ? all.erase(x) : std::next(x);
+}
+
+} // namespace crema
