@@ -47,7 +47,7 @@ std::string check_words(const std::string& list, const std::vector<std::string>&
   if (words.empty())
     return fmt::format("an empty list; there are {}", fmt::join(known, ", "));
   for (const auto& word : words) {
-    if (std::find(known.begin(), known.end(), word) == known.end())
+    if (!contains(known, word))
       return fmt::format("\"{}\" is none of {}", word, fmt::join(known, ", "));
     if ((word == "all" || word == "none") && words.size() > 1)
       return fmt::format("\"{}\" cannot be combined with other values", word);

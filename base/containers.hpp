@@ -18,4 +18,10 @@ void erase_if(Container& all, Condition is_erased) {
       x = is_erased(*x) ? all.erase(x) : std::next(x);
 }
 
+/// A linear search.
+template <class Range, class Value>
+bool contains(const Range& all, const Value& wanted) {
+  return std::find(all.begin(), all.end(), wanted) != all.end();
+}
+
 } // namespace crema

@@ -41,7 +41,7 @@ bool command_spec::is_in(std::string_view acl_category) const {
     if (applies && acl_category == implied_name)
       return true;
   auto own = split(category);
-  return std::find(own.begin(), own.end(), acl_category) != own.end();
+  return contains(own, acl_category);
 }
 
 std::vector<std::string_view> command_spec::categories() const {

@@ -77,7 +77,7 @@ std::string read_addresses(const std::string& text, std::vector<address>& result
     address one;
     if (auto why = read_address(part, one); !why.empty())
       return why;
-    if (std::find(result.begin(), result.end(), one) == result.end())
+    if (!contains(result, one))
       result.push_back(std::move(one));
   }
   return {};

@@ -1,5 +1,6 @@
 #include "config/listen.hpp"
 
+#include "base/containers.hpp"
 #include "base/text.hpp"
 #include "config/resolve.hpp"
 
@@ -36,7 +37,7 @@ void add_bindable(const std::string& host, std::vector<std::string>& result) {
   for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
     char text[NI_MAXHOST];
     if (::getnameinfo(a->ai_addr, a->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST) == 0 &&
-        std::find(result.begin(), result.end(), text) == result.end() && try_bind(*a) == 0)
+        !contains(result, text) && try_bind(*a) == 0)
       result.emplace_back(text);
   }
 }

@@ -56,8 +56,7 @@ result<peer_secret::keys> peer_secret::parse(std::string_view text) {
   if (x.secrets.empty())
     return fail("holds no secret: it is empty, or has only comments");
   for (auto line : crema::split(text, '\n'))
-    if (line = without_trailing_blanks(line);
-        line.size() >= bytes_min && std::find(x.secrets.begin(), x.secrets.end(), line) == x.secrets.end())
+    if (line = without_trailing_blanks(line); line.size() >= bytes_min && !contains(x.secrets, line))
       x.former.emplace_back(line);
   return x;
 }

@@ -116,7 +116,7 @@ const json* object_reader::find(const std::string& name) const {
 }
 
 const json* object_reader::any(const std::string& name) {
-  if (std::find(known_.begin(), known_.end(), name) == known_.end())
+  if (!contains(known_, name))
     known_.push_back(name);
   return find(name);
 }
@@ -195,7 +195,7 @@ void object_reader::report_unknown() {
   if (object_ == nullptr)
     return;
   for (const auto& [name, value] : object_->items()) {
-    if (std::find(known_.begin(), known_.end(), name) != known_.end())
+    if (contains(known_, name))
       continue;
     if (problems_.size() >= problems_max)
       return;

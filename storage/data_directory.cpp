@@ -46,7 +46,7 @@ bool is_part_of_data(std::string name) {
     name = fs::path{name}.stem();
   constexpr std::array names{"db",      "db.new",      "db.copying",  "db.copied",
                              "cursors", "cursors.old", "joined.json", "CREATING"};
-  return std::find(names.begin(), names.end(), name) != names.end();
+  return contains(names, name);
 }
 
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }

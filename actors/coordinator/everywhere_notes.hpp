@@ -78,7 +78,7 @@ private:
     std::set<node_id> sharing{self};
     for (const auto* table : {&ring.owners, &ring.next})
       for (const auto& row : *table)
-        if (std::find(row.begin(), row.end(), self) != row.end())
+        if (contains(row, self))
           sharing.insert(row.begin(), row.end());
     others_.clear();
     for (const auto& m : ring.members)

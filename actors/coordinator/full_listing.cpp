@@ -47,7 +47,7 @@ public:
   }
 
 private:
-  bool is_owner(node_id node) const { return std::find(owners_.begin(), owners_.end(), node) != owners_.end(); }
+  bool is_owner(node_id node) const { return contains(owners_, node); }
 
   /// True if the member may be one of the W that have acknowledged a write.
   bool counts_for_quorums(node_id node) const {

@@ -127,7 +127,7 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   std::vector<const backup_point*> staying{oldest};
   std::vector<uint64_t> going; // The newest first, so that what is left can be restored at any moment.
   for (auto x = points.rbegin(); x != points.rend(); ++x)
-    if (x->number < oldest->number && std::find(whole_ones.begin(), whole_ones.end(), &*x) != whole_ones.end()) {
+    if (x->number < oldest->number && contains(whole_ones, &*x)) {
       staying.push_back(&*x);
       done.spared.insert(done.spared.begin(), x->number);
     } else if (x->number < oldest->number) {

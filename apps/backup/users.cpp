@@ -17,7 +17,7 @@ struct listed_user {
   std::vector<std::string> rules; ///< The words of ACL SETUSER.
 
   bool needs_no_login() const {
-    auto has = [this](const char* word) { return std::find(rules.begin(), rules.end(), word) != rules.end(); };
+    auto has = [this](const char* word) { return contains(rules, word); };
     return has("on") && has("nopass");
   }
 };

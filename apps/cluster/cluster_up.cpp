@@ -36,7 +36,7 @@ int plan(const cluster_options& options, const config::cluster_config& config, s
   nodes.clear();
   left_out.clear();
   for (const auto& node : config.nodes) {
-    auto named = std::find(options.names.begin(), options.names.end(), node.name) != options.names.end();
+    auto named = contains(options.names, node.name);
     if (!(options.names.empty() ? is_this_machine(node.host) : named))
       continue;
     starting_node starting;

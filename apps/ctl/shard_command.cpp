@@ -55,7 +55,7 @@ public:
 private:
   void learn_members(const nlohmann::json& topology) {
     for (const auto& m : members_in(topology))
-      if (std::find(nodes_.begin(), nodes_.end(), m.where) == nodes_.end())
+      if (!contains(nodes_, m.where))
         nodes_.push_back(m.where);
   }
 

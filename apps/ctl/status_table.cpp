@@ -1,5 +1,6 @@
 #include "apps/ctl/status_table.hpp"
 
+#include "base/containers.hpp"
 #include "config/loose_json.hpp"
 
 #include <fmt/format.h>
@@ -18,10 +19,10 @@ using row = std::vector<std::string>;
 row ordered_names(const row& names, const row& first) {
   row result;
   for (const auto& name : first)
-    if (std::find(names.begin(), names.end(), name) != names.end())
+    if (contains(names, name))
       result.push_back(name);
   for (const auto& name : names)
-    if (std::find(first.begin(), first.end(), name) == first.end())
+    if (!contains(first, name))
       result.push_back(name);
   return result;
 }
@@ -31,7 +32,7 @@ std::string format_list(const json& list) {
   for (const auto& element : list)
     if (element.is_object())
       for (const auto& [name, value] : element.items())
-        if (std::find(names.begin(), names.end(), name) == names.end())
+        if (!contains(names, name))
           names.push_back(name);
   names = ordered_names(names, {"name",   "state",      "db",        "mode",        "keys",        "bytes",
                                 "share",  "requests/s", "primary",   "live_copies", "n",           "r",

@@ -162,7 +162,7 @@ std::vector<std::string> running_jobs(const nlohmann::json& topology) {
 
 /// @param wanted the id of a job, or empty for all. A cancellation cannot be undone, so it takes one job at a time.
 std::string objection_to(std::string_view word, const std::string& wanted, const std::vector<std::string>& running) {
-  if (!wanted.empty() && std::find(running.begin(), running.end(), wanted) == running.end())
+  if (!wanted.empty() && !contains(running, wanted))
     return fmt::format("job {} is not under way ({})", wanted,
                        running.empty() ? "no job is running" : "allowed: " + joined(running));
   if (wanted.empty() && running.size() > 1 && word == "CANCEL")

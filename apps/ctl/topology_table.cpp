@@ -106,7 +106,7 @@ std::vector<row> table_in(const json& topology, const char* name) {
   }
   if (const auto& used = field_in(topology, "partitions_in_use"); used.is_array() && used.size() < table.size())
     for (size_t p = 0; p < table.size(); ++p)
-      if (std::find(used.begin(), used.end(), p) == used.end())
+      if (!contains(used, p))
         table[p].clear();
   return table;
 }
@@ -117,9 +117,6 @@ struct share {
 std::map<std::string, share> shares_of(const json& topology) {
   std::map<std::string, share> shares;
   auto owners = table_in(topology, "owners"), next = table_in(topology, "next");
-  auto contains = [](const row& names, const std::string& name) {
-    return std::find(names.begin(), names.end(), name) != names.end();
-  };
   for (size_t p = 0; p < owners.size(); ++p) {
     for (const auto& name : owners[p])
       ++(p >= next.size() || contains(next[p], name) ? shares[name].kept : shares[name].given);

@@ -80,7 +80,7 @@ void dump_report::continue_from(const dump_cursor& earlier) {
 }
 
 void dump_report::warn(const std::string& why) {
-  if (std::find(warnings_.begin(), warnings_.end(), why) == warnings_.end())
+  if (!contains(warnings_, why))
     warnings_.push_back(why);
 }
 

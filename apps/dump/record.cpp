@@ -42,7 +42,7 @@ void put_value(ordered_json& object, const stored_value& x) {
 /// A field that is not known may be a misspelt one: "ttl" would make a value that never expires.
 std::string unknown_field(const json& object, const std::vector<std::string>& known) {
   for (const auto& [name, value] : object.items())
-    if (std::find(known.begin(), known.end(), name) == known.end())
+    if (!contains(known, name))
       return "unknown field " + config::quoted(name);
   return "";
 }

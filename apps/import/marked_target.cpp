@@ -46,7 +46,7 @@ result<void> marked_target::open() {
       crosses_partitions_ = false;
   auto addresses = nodes_to_ask(options_.nodes);
   for (const auto& x : members_to_ask(status->tree))
-    if (std::find(addresses.begin(), addresses.end(), x.where) == addresses.end())
+    if (!contains(addresses, x.where))
       addresses.push_back(x.where);
   collections_.emplace(nodes_.emplace(addresses, std::chrono::seconds{options_.patience_s}, options_.rate));
   if (!nodes_->open())

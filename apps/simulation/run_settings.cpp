@@ -65,9 +65,7 @@ std::vector<config::bucket_config> default_buckets(size_t nodes, size_t widest =
 
 bool suits_all_versions(const config::bucket_config& b) { return protocol::is_oldest(b.mode) && !b.is_convergent(); }
 
-bool is_named(const run_options& o, const config::bucket_config& b) {
-  return std::find(o.buckets.begin(), o.buckets.end(), b.name) != o.buckets.end();
-}
+bool is_named(const run_options& o, const config::bucket_config& b) { return contains(o.buckets, b.name); }
 
 /// Any one bucket can keep a member from being vacated, so a run with sites has only two.
 void keep_two(std::vector<config::bucket_config>& buckets, random_stream& dice) {

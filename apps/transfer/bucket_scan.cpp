@@ -63,7 +63,7 @@ coverage bucket_scan::covered() const {
   std::vector<std::string> causes;
   for (const auto& [partition, why] : gaps_) {
     partitions.push_back(partition);
-    if (causes.size() <= causes_max && std::find(causes.begin(), causes.end(), why) == causes.end())
+    if (causes.size() <= causes_max && !contains(causes, why))
       causes.push_back(causes.size() < causes_max ? why : "and other causes");
   }
   if (bucket_.one_partition ? !gaps_.empty() : gaps_.size() == bucket_.partitions)
@@ -132,7 +132,7 @@ bool bucket_scan::is_worth_repeating(const std::vector<resp_reply>& rows) {
   auto is_awaited = [&](const resp_reply& member) {
     auto [until, is_new] = awaited_until_.emplace(member.text, now);
     if (auto status = is_new ? nodes_.ask_status() : std::nullopt)
-      if (auto down = members_down(*status); std::find(down.begin(), down.end(), member.text) == down.end())
+      if (auto down = members_down(*status); !contains(down, member.text))
         until->second += std::min(wait_max, nodes_.patience());
     return now < until->second;
   };

@@ -61,7 +61,7 @@ result<void> restore_libraries(pipeline& nodes, const cluster_settings& saved, b
   CREMA_TRY(auto present, read_libraries(nodes));
   size_t loaded = 0;
   for (const auto& code : saved.libraries) {
-    if (std::find(present.begin(), present.end(), code) != present.end())
+    if (contains(present, code))
       continue;
     std::vector<std::string> words{"FUNCTION", "LOAD", code};
     if (overwrite)

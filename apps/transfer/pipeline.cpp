@@ -111,7 +111,7 @@ void pipeline::learn(const nlohmann::json& status) {
   if (by_default_) {
     nodes_ = nodes_to_ask({});
     for (const auto& m : members_to_ask(status))
-      if (std::find(nodes_.begin(), nodes_.end(), m.where) == nodes_.end())
+      if (!contains(nodes_, m.where))
         nodes_.push_back(m.where);
   }
   partitions_ = static_cast<uint32_t>(number_in(status, "partitions"));

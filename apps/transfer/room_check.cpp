@@ -140,8 +140,7 @@ result<void> room_check::verdict() {
     if (!x.is_expected)
       continue;
     demands.push_back({name, minus(x.expected.bytes_on_disk(), x.bytes), x.copies, x.one_partition});
-    if (x.limited_by != nullptr && x.expected.bytes() > 0 &&
-        std::find(checked.begin(), checked.end(), x.limited_by) == checked.end()) {
+    if (x.limited_by != nullptr && x.expected.bytes() > 0 && !contains(checked, x.limited_by)) {
       checked.push_back(x.limited_by);
       CREMA_CHECK(check_budget(name, *x.limited_by));
     }

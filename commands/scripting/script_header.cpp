@@ -22,7 +22,7 @@ std::string read_flags(const std::string& list, script_header& header) {
   const auto& flags = commands::script_flags;
   std::istringstream in{list};
   for (std::string flag; std::getline(in, flag, ',');) {
-    if (std::find(flags.begin(), flags.end(), flag) == flags.end())
+    if (!contains(flags, flag))
       return "ERR Unexpected flag in script shebang: " + flag;
     header.writes = header.writes && flag != flags.front();
     header.allows_oom = header.allows_oom || flag == flags[1];

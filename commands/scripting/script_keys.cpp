@@ -90,7 +90,7 @@ bool script_keys::is_disabled(std::string_view command) const {
 }
 
 result<void> script_keys::check_not_denied(std::string_view command) const {
-  if (std::find(denied_.begin(), denied_.end(), command) == denied_.end())
+  if (!contains(denied_, command))
     return {};
   if (command == "flushall") // Only `crema serve` denies it by name. A user's rights arrive as refuse_all_keys().
     return fail("ERR FLUSHALL cannot empty other dbs from a script: use FLUSHDB, or send FLUSHALL as a command");

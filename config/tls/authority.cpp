@@ -1,5 +1,6 @@
 #include "config/tls/authority.hpp"
 
+#include "base/containers.hpp"
 #include "base/text.hpp"
 
 #include <openssl/err.h>
@@ -68,7 +69,7 @@ bool is_address(const std::string& host) {
 std::string alternative_names(const holder& whom) {
   std::vector<std::string> all{"DNS:" + whom.name};
   for (const auto& host : whom.hosts)
-    if (auto name = (is_address(host) ? "IP:" : "DNS:") + host; std::find(all.begin(), all.end(), name) == all.end())
+    if (auto name = (is_address(host) ? "IP:" : "DNS:") + host; !contains(all, name))
       all.push_back(std::move(name));
   return joined(all, ",");
 }

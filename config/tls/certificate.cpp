@@ -1,5 +1,7 @@
 #include "config/tls/certificate.hpp"
 
+#include "base/containers.hpp"
+
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <openssl/err.h>
@@ -76,7 +78,7 @@ std::string objection_to(const X509* certificate, const std::string& node) {
   if (X509_check_purpose(const_cast<X509*>(certificate), X509_PURPOSE_SSL_SERVER, 0) != 1)
     return fmt::format("it shows the certificate of a client, {}", holder_of(certificate));
   auto names = names_in(certificate);
-  if (node.empty() ? !names.empty() : std::find(names.begin(), names.end(), node) != names.end())
+  if (node.empty() ? !names.empty() : contains(names, node))
     return {};
   return fmt::format("its certificate is for {}, not for {}", in_words(names), node.empty() ? "a node" : node);
 }

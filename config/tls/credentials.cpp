@@ -128,7 +128,7 @@ check_result check(const settings& how, const files& which, const std::string& n
   else if (X509_cmp_current_time(X509_get0_notBefore(certificate.get())) > 0)
     report("certificate", which.certificate + " is not valid yet", "a valid one; check this machine's clock");
   auto names = names_in(certificate.get());
-  if (how.peers != use::off && std::find(names.begin(), names.end(), node) == names.end())
+  if (how.peers != use::off && !contains(names, node))
     report("certificate", fmt::format("{} is for {}, not for {}", which.certificate, in_words(names), node),
            "one with the node's name among its DNS names");
   if (result.problems.empty() && how.peers != use::off)

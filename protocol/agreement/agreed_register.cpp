@@ -31,7 +31,7 @@ register_attempt::register_attempt(uint64_t number, ballot id, std::vector<node_
     : number_(number), id_(id), voters_(std::move(voters)), value_(std::move(wanted)) {}
 
 bool register_attempt::counts(node_id from, const vote_answer& answer) {
-  if (std::find(voters_.begin(), voters_.end(), from) == voters_.end())
+  if (!contains(voters_, from))
     return false;
   if (answer.what == vote_reply::outbid && id_ < answer.promised) {
     outbid_by_ = std::max(outbid_by_, answer.promised.round);

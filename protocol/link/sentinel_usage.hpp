@@ -1,6 +1,8 @@
 // The questions of Sentinel clients. They ask one node and then use others, so the nodes tell each other.
 #pragma once
 
+#include "base/containers.hpp"
+
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -23,9 +25,7 @@ struct sentinel_usage {
     return !x.empty() && x.size() <= name_bytes_max && std::all_of(x.begin(), x.end(), is_visible);
   }
 
-  static bool has(const std::vector<std::string>& list, std::string_view x) {
-    return std::find(list.begin(), list.end(), x) != list.end();
-  }
+  static bool has(const std::vector<std::string>& list, std::string_view x) { return contains(list, x); }
 
   static void add(std::vector<std::string>& list, std::string_view x) {
     if (!is_name(x) || has(list, x))

@@ -85,7 +85,7 @@ bool address_book::learn(const announced_address& x) {
 std::vector<address> address_book::places_of(const ring& now, const member& m) const {
   std::vector<address> places;
   auto add = [&places](const address& x) {
-    if (std::find(places.begin(), places.end(), x) == places.end())
+    if (!contains(places, x))
       places.push_back(x);
   };
   auto entry = entries_.find(m.id);

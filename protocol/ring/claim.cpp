@@ -23,9 +23,8 @@ rows from_the_last(const std::vector<claim_spread>& spread, rows before) {
     auto first = claim_deal(spread[k - 1], k, before, chosen).run();
     for (size_t p = 0; p < first.size(); ++p) {
       if (!chosen.empty())
-        table[p][k] = *std::find_if(chosen[p].begin(), chosen[p].end(), [&](uint32_t m) {
-          return std::find(first[p].begin(), first[p].end(), m) == first[p].end();
-        });
+        table[p][k] =
+            *std::find_if(chosen[p].begin(), chosen[p].end(), [&](uint32_t m) { return !contains(first[p], m); });
       if (k == 1)
         table[p][0] = first[p].front();
       before[p].resize(std::min<size_t>(before[p].size(), k - 1));

@@ -38,10 +38,6 @@ private:
   static constexpr int8_t no_edge = 2;
   static constexpr uint32_t nobody = UINT32_MAX;
 
-  static bool contains(const std::vector<uint32_t>& row, uint32_t m) {
-    return std::find(row.begin(), row.end(), m) != row.end();
-  }
-
   // What holds for one partition.
   void look_at(uint32_t p);
   void look_away();

@@ -15,7 +15,7 @@ namespace {
 std::vector<member> members_in(const replica_group& group, const std::vector<member>& members) {
   std::vector<member> result;
   for (const auto& m : members)
-    if (std::find(group.nodes.begin(), group.nodes.end(), m.id) != group.nodes.end())
+    if (contains(group.nodes, m.id))
       result.push_back(m);
   return result;
 }
@@ -159,9 +159,8 @@ ring_table claim_groups(const ring_table& old, const std::vector<member>& member
   std::vector<std::vector<int64_t>> costs(partitions);
   for (uint32_t p = 0; p < partitions; ++p)
     for (const auto& inside : nodes)
-      costs[p].push_back(std::count_if(inside.begin(), inside.end(), [&](const member& m) {
-        return std::find(before[p].begin(), before[p].end(), m.id) == before[p].end();
-      }));
+      costs[p].push_back(
+          std::count_if(inside.begin(), inside.end(), [&](const member& m) { return !contains(before[p], m.id); }));
   auto group_of = group_deal(std::move(costs), group_quotas(members, sorted, partitions)).run();
 
   ring_table table(partitions);

@@ -14,7 +14,7 @@ size_t moved(const ring_table& from, const ring_table& to) {
   size_t count = 0;
   for (size_t p = 0; p < to.size(); ++p)
     for (auto id : to[p])
-      if (p >= from.size() || std::find(from[p].begin(), from[p].end(), id) == from[p].end())
+      if (p >= from.size() || !contains(from[p], id))
         ++count;
   return count;
 }
@@ -57,10 +57,6 @@ places owner_places(const ring& x, partition_id partition, copies n) {
 
 places next_places(const ring& x, partition_id partition, copies n) {
   return {x.next, x.kept_beside, partition, n.of, n.beside};
-}
-
-bool has(const std::vector<node_id>& nodes, node_id node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
 } // namespace
@@ -116,7 +112,8 @@ const bucket* ring::find_bucket(bucket_id id) const {
 }
 
 const replica_group* ring::group_of(node_id node) const {
-  auto i = std::find_if(groups.begin(), groups.end(), [node](const replica_group& g) { return has(g.nodes, node); });
+  auto i =
+      std::find_if(groups.begin(), groups.end(), [node](const replica_group& g) { return contains(g.nodes, node); });
   return i != groups.end() ? &*i : nullptr;
 }
 
@@ -136,7 +133,7 @@ std::vector<node_id> ring::also_written(partition_id partition, copies n) const 
 std::vector<node_id> ring::holders_of(partition_id partition, copies n) const {
   auto all = owners_of(partition, n);
   for (auto node : next_places(*this, partition, n).all())
-    if (!has(all, node))
+    if (!contains(all, node))
       all.push_back(node);
   return all;
 }

@@ -38,8 +38,7 @@ bool must_yield(const ring& own, const ring& other, const std::string& self, con
 }
 
 std::string objection_to_force(const ring& now, const std::vector<std::string>& lost, const rejections& rejecting) {
-  auto running = rejections_in_words(
-      now, rejecting, [&lost](const member& m) { return std::find(lost.begin(), lost.end(), m.name) != lost.end(); });
+  auto running = rejections_in_words(now, rejecting, [&lost](const member& m) { return contains(lost, m.name); });
   if (running.empty())
     return {};
   return "force-epoch would split the cluster: " + running + " (allowed: members that are stopped)";

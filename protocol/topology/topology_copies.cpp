@@ -110,9 +110,8 @@ ring_table rows_in_use(const ring& x, ring_table table) {
 }
 
 bool gains_partitions(const ring& x, node_id node) {
-  auto is_in = [node](const auto& row) { return std::find(row.begin(), row.end(), node) != row.end(); };
   for (size_t p = 0; p < x.next.size(); ++p)
-    if (is_in(x.next[p]) && !is_in(x.owners[p]))
+    if (contains(x.next[p], node) && !contains(x.owners[p], node))
       return true;
   return false;
 }

@@ -95,7 +95,7 @@ bucket* topology_draft::find_bucket(const std::string& name) {
 
 const replica_group* topology_draft::group_of(node_id node) const {
   for (const auto& g : groups)
-    if (std::find(g.nodes.begin(), g.nodes.end(), node) != g.nodes.end())
+    if (contains(g.nodes, node))
       return &g;
   return nullptr;
 }

@@ -29,7 +29,7 @@ ring_table held(const ring_table& owners, const ring_table& wanted) {
   auto table = wanted;
   for (size_t p = 0; p < table.size(); ++p)
     for (auto node : owners[p])
-      if (std::find(table[p].begin(), table[p].end(), node) == table[p].end())
+      if (!contains(table[p], node))
         table[p].push_back(node);
   return table;
 }

@@ -184,7 +184,7 @@ void keep_roles_of_members(ring& next) {
 }
 
 bool is_being_vacated(const ring& now, node_id node) {
-  auto has_it = [node](const auto& row) { return std::find(row.begin(), row.end(), node) != row.end(); };
+  auto has_it = [node](const auto& row) { return contains(row, node); };
   return now.joint() && now.is_vacated(node) && std::any_of(now.owners.begin(), now.owners.end(), has_it);
 }
 
@@ -198,7 +198,7 @@ owners_by_vnode next_owners_out_of_sync(const ring& now) {
     if (now.also_written(vnode.partition, *now.find_bucket(vnode.bucket)).empty())
       return;
     const auto& in_sync = x->second.in_sync;
-    auto stays = [&next](node_id node) { return std::find(next.begin(), next.end(), node) != next.end(); };
+    auto stays = [&next](node_id node) { return contains(next, node); };
     auto only_gains = !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
     for (auto node : next)
       if (in_sync.count(node) == 0 && !(only_gains && now.owns(node, vnode.partition, *now.find_bucket(vnode.bucket))))

@@ -15,8 +15,6 @@ namespace {
 
 using owner_row = std::vector<node_id>;
 
-bool is_in_row(const owner_row& row, node_id node) { return std::find(row.begin(), row.end(), node) != row.end(); }
-
 bool have_same_nodes(const owner_row& a, const owner_row& b) {
   return std::is_permutation(a.begin(), a.end(), b.begin(), b.end());
 }
@@ -39,7 +37,7 @@ public:
 
   /// The owners that the vnode has or is moving to.
   const owner_row& running() const { return running_; }
-  bool is_newcomer(node_id node) const { return !is_in_row(owners_, node) && !is_in_row(running_, node); }
+  bool is_newcomer(node_id node) const { return !contains(owners_, node) && !contains(running_, node); }
 
   /// @returns the next owners, and the obstacle unless they are the `wanted` ones.
   std::pair<owner_row, std::string> choose(const owner_row& wanted) const {
@@ -116,7 +114,7 @@ private:
   }
 
   bool is_lost_next_owner(node_id node) const {
-    return !is_in_row(owners_, node) &&
+    return !contains(owners_, node) &&
            (ring_.is_vacated(node) || (!must_move_ && (facts_.long_absent.count(node) > 0 || is_shut_out(node))));
   }
 
@@ -134,7 +132,7 @@ private:
       return "has a partition that has lost keys to damage";
     // A primary drops a replica that is in sync only when all next owners are.
     auto can_sync = [&](node_id x) { return is_live(x) && !is_shut_out(x); };
-    auto is_dropped = [&](node_id x) { return can_sync(x) && !is_in_row(row, x); };
+    auto is_dropped = [&](node_id x) { return can_sync(x) && !contains(row, x); };
     if (std::any_of(owners_.begin(), owners_.end(), is_dropped) && !std::all_of(row.begin(), row.end(), can_sync))
       return "would give up a replica while another one is down";
     return {};
@@ -160,7 +158,7 @@ private:
         continue;
       std::vector<node_id> takers;
       for (const auto& entry : facts_.room)
-        if (!is_in_row(row, entry.first) && may_replace(*ring_.find(entry.first), *ring_.find(holder)))
+        if (!contains(row, entry.first) && may_replace(*ring_.find(entry.first), *ring_.find(holder)))
           takers.push_back(entry.first);
       auto merit = [&](node_id x) {
         auto lacks = [&](std::string member::*what) {
@@ -168,7 +166,7 @@ private:
                               [&](node_id n) { return n != holder && ring_.find(n)->*what == ring_.find(x)->*what; });
         };
         // The last part spreads the partitions over equal takers.
-        return std::tuple{has_room(x), lacks(&member::host), lacks(&member::zone), is_in_row(wanted, x),
+        return std::tuple{has_room(x), lacks(&member::host), lacks(&member::zone), contains(wanted, x),
                           (to_index(x) + partition_) % ring_.members.size()};
       };
       auto best = std::max_element(takers.begin(), takers.end(), [&](auto a, auto b) { return merit(a) < merit(b); });
@@ -216,7 +214,7 @@ void choose_move(const ring& x, const bucket& b, partition_id partition, owner_r
     else if (choice.is_newcomer(node) && facts.absent.count(node) == 0)
       facts.room.at(node) -= size;
   for (auto node : choice.running())
-    if (x.is_vacated(node) && !is_in_row(row, node))
+    if (x.is_vacated(node) && !contains(row, node))
       out.relieved.insert(node);
   if (have_same_nodes(row, wanted))
     return;

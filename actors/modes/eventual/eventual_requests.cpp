@@ -37,24 +37,21 @@ std::vector<explanation::fields> eventual_requests::explain_nodes(const protocol
       row.emplace_back("complete", peers.incomplete({bucket.id, partition}, node) ? "no" : "as far as known");
   };
   auto owners = ring.owners_of(partition, bucket), others = ring.also_written(partition, bucket);
-  auto is_in = [](const std::vector<node_id>& nodes, node_id node) {
-    return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-  };
   auto is_joint = ring.joint(partition, bucket);
   for (auto node : owners)
     add(node, role_owner,
-        others.empty()                     ? nullptr
-        : is_joint && !is_in(others, node) ? "read and written, until those to be are complete"
-                                           : "read and written");
+        others.empty()                        ? nullptr
+        : is_joint && !contains(others, node) ? "read and written, until those to be are complete"
+                                              : "read and written");
   for (auto node : others)
-    if (!is_in(owners, node) && is_joint)
+    if (!contains(owners, node) && is_joint)
       add(node, "owner to be", "written, not read yet");
-    else if (!is_in(owners, node))
+    else if (!contains(owners, node))
       add(node, "former owner",
           peers.may_be_read_from_former(partition, bucket) ? "written, as somebody may still read from it"
                                                            : "hands over what it has");
   for (auto node : peers.preference_list(partition, bucket))
-    if (!is_in(owners, node) && !is_in(others, node))
+    if (!contains(owners, node) && !contains(others, node))
       add(node, "fallback", nullptr);
   return rows;
 }

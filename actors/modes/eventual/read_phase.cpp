@@ -26,7 +26,7 @@ void read_phase::start() {
   if (const auto& named = request().read_from) {
     uint32_t found = 0;
     for (size_t i = 0; i < owners.size(); ++i)
-      if (std::find(named->begin(), named->end(), context().env->name_of(owners[i])) != named->end())
+      if (contains(*named, context().env->name_of(owners[i])))
         ++found;
       else
         reachable[i] = false;

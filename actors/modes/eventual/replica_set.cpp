@@ -125,7 +125,7 @@ std::vector<node_id> replica_set::could_have_been_asked(const protocol::shortfal
     return nodes;
   const auto& list = context().peers.preference_list(op_.partition, *op_.bucket);
   for (auto node = list.begin() + owners_; node != list.end(); ++node)
-    if (std::find(nodes.begin(), nodes.end(), *node) == nodes.end()) // A former owner may be in the list already.
+    if (!contains(nodes, *node)) // A former owner may be in the list already.
       nodes.push_back(*node);
   return nodes;
 }

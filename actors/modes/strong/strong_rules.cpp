@@ -139,7 +139,7 @@ void strong_rules::on_ring() {
       continue;
     auto owners = protocol::owners_to_be(ring, id);
     auto in_sync = roles.in_sync.count(env.self) > 0;
-    auto is_owner = std::find(owners.begin(), owners.end(), env.self) != owners.end();
+    auto is_owner = contains(owners, env.self);
     auto found = held_.all.find(id);
     // While the longest log is looked for, each holder has to answer, also one that has nothing.
     if (!in_sync && !is_owner && found == held_.all.end() && !roles.unsure())

@@ -140,7 +140,7 @@ tl::expected<s3_reply, s3_client::attempt_failure> s3_client::attempt(s3_request
   const auto& expected = x.expected_errors;
   // The completion of an upload can report an error after the status 200.
   if (reply->is_success() ? x.root.empty() || reply->body.find("</" + x.root + ">") != std::string::npos
-                          : std::find(expected.begin(), expected.end(), reply->status) != expected.end())
+                          : contains(expected, reply->status))
     return reply;
   auto code = xml_text(reply->body, "Code"), message = xml_text(reply->body, "Message");
   auto text = !code.empty() ? " " + code + ": " + message : reply->is_success() ? ", but no whole reply of S3" : "";

@@ -100,7 +100,7 @@ result<bool> s3_lock::acquire() {
     if (!first_rivals)
       first_rivals = rivals;
     if (kind_ != kind::read && std::any_of(rivals.begin(), rivals.end(), [&first_rivals](const auto& x) {
-          return is_renewal(x) && std::find(first_rivals->begin(), first_rivals->end(), x) == first_rivals->end();
+          return is_renewal(x) && !contains(*first_rivals, x);
         }))
       break;
     std::this_thread::sleep_for(std::chrono::milliseconds{200 + random() % 800});

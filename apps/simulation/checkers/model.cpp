@@ -338,9 +338,7 @@ bool key_model::was_changing(sim_time from, sim_time to) const {
 }
 
 bool key_model::was_held_by(size_t node, sim_time from, sim_time to) const {
-  auto in = [node](const std::vector<size_t>& nodes) {
-    return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-  };
+  auto in = [node](const std::vector<size_t>& nodes) { return contains(nodes, node); };
   if (ownerships.empty())
     return in(owners);
   auto known = known_between(*this, from, to);

@@ -21,8 +21,7 @@ bool some_disk_has(const store_list& stores, const lasting_write& x) {
 
 bool warns_of(const nlohmann::json& plan, const std::string& bucket) {
   const auto& named = plan.at("buckets_at_risk");
-  return plan.at("lost").get<uint64_t>() + plan.at("at_risk").get<uint64_t>() > 0 &&
-         std::find(named.begin(), named.end(), bucket) != named.end();
+  return plan.at("lost").get<uint64_t>() + plan.at("at_risk").get<uint64_t>() > 0 && contains(named, bucket);
 }
 
 } // namespace

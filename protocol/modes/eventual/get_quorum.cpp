@@ -39,7 +39,7 @@ get_quorum::get_quorum(conflict_rule rule, std::vector<node_id> owners, const st
   for (size_t i = 0; i < owners.size(); ++i) {
     nodes_[i].id = owners[i];
     nodes_[i].reachable = reachable[i];
-    nodes_[i].awaited = !reachable[i] && std::find(awaited.begin(), awaited.end(), owners[i]) != awaited.end();
+    nodes_[i].awaited = !reachable[i] && contains(awaited, owners[i]);
   }
 }
 

@@ -26,7 +26,7 @@ void put_quorum::take(const write_set& owners, const write_set& others) {
   nodes_.clear();
   nodes_.reserve(owners.nodes.size() + others.nodes.size());
   auto state_of = [](const write_set& set, size_t i) {
-    auto awaited = std::find(set.awaited.begin(), set.awaited.end(), set.nodes[i]) != set.awaited.end();
+    auto awaited = contains(set.awaited, set.nodes[i]);
     return set.reachable[i] ? state::idle : awaited ? state::awaited : state::unreachable;
   };
   for (size_t i = 0; i < owners.nodes.size(); ++i) {

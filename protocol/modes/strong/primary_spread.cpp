@@ -53,7 +53,7 @@ std::optional<node_id> primary_spread::assigned(vnode_id vnode, node_id primary,
     return std::nullopt;
   const auto& row = found->second.candidates[vnode.partition];
   auto leader = found->second.leaders[vnode.partition];
-  auto only_balances = leader != row.front() && std::find(row.begin(), row.end(), primary) != row.end();
+  auto only_balances = leader != row.front() && contains(row, primary);
   return only_balances && now < found->second.steady_from ? primary : leader;
 }
 

@@ -169,7 +169,7 @@ bool owner_must_meet(const sync_mirror& m, vnode_id vnode) {
   if (!m.ring->joint() || !m.bucket_of(vnode).owners_must_meet() || !m.owns(m.self, vnode))
     return false;
   auto next = m.ring->also_written(vnode.partition, m.bucket_of(vnode));
-  return std::find(next.begin(), next.end(), m.self) != next.end();
+  return contains(next, m.self);
 }
 
 size_t about_to_bootstrap(const sync_mirror& m) {
