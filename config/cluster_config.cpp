@@ -24,8 +24,7 @@ std::vector<const T*> sorted_by_name(const std::vector<T>& elements) {
 
 template <class T>
 const T* find_name(const std::vector<T>& elements, std::string_view name) {
-  auto found = std::find_if(elements.begin(), elements.end(), [&](const T& x) { return x.name == name; });
-  return found == elements.end() ? nullptr : &*found;
+  return first_where(elements, [&](const T& x) { return x.name == name; });
 }
 
 } // namespace
@@ -36,8 +35,7 @@ const bucket_config* cluster_config::find_bucket(std::string_view name_or_db) co
   if (const auto* bucket = find_name(buckets, name_or_db))
     return bucket;
   auto db = protocol::parse_whole<bucket_id>(name_or_db);
-  auto found = std::find_if(buckets.begin(), buckets.end(), [&](const bucket_config& x) { return x.db == db; });
-  return found == buckets.end() ? nullptr : &*found;
+  return first_where(buckets, [&](const bucket_config& x) { return x.db == db; });
 }
 
 std::string to_string(const std::string& file, const problem& p) {

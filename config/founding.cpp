@@ -15,8 +15,7 @@ using protocol::word_of;
 namespace {
 
 const bucket_config* find_named(const std::vector<bucket_config>& all, const std::string& name) {
-  auto found = std::find_if(all.begin(), all.end(), [&](const auto& b) { return b.name == name; });
-  return found == all.end() ? nullptr : &*found;
+  return first_where(all, [&](const auto& b) { return b.name == name; });
 }
 
 /// Sharding gives a bucket a new id, but does not change where it came from.

@@ -244,8 +244,7 @@ size_t request_table::weight_of(const operation& x) const {
     return request_overhead;
   if (!x.request.reads_values())
     return bytes_of(x.request);
-  auto expected = read_bytes_expected_.find(x.bucket->id);
-  return bytes_of(x.request) + (expected == read_bytes_expected_.end() ? read_bytes_first : expected->second);
+  return bytes_of(x.request) + value_or(read_bytes_expected_, x.bucket->id, read_bytes_first);
 }
 
 void request_table::note_read(bucket_id bucket, size_t bytes) {

@@ -74,8 +74,7 @@ void relay::update_routes() {
 }
 
 const relay::peer* relay::first_hop(node_id node) const {
-  auto route = routes_.routes().find(node);
-  auto found = peers_.find(route != routes_.routes().end() ? route->second : node);
+  auto found = peers_.find(value_or(routes_.routes(), node, node));
   return found != peers_.end() && !found->second.is_down ? &found->second : nullptr;
 }
 

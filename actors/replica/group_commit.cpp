@@ -133,10 +133,7 @@ result<void> group_commit::write_through(const protocol::bucket& bucket, const a
   return storage::to_result({failed_early_});
 }
 
-const dot_clock* group_commit::unwritten(vnode_id place) const {
-  auto found = unwritten_.find(place);
-  return found != unwritten_.end() ? &found->second : nullptr;
-}
+const dot_clock* group_commit::unwritten(vnode_id place) const { return find_value(unwritten_, place); }
 
 void group_commit::on_synced(const answer_fn& answer) {
   ++syncs_;

@@ -9,10 +9,7 @@ namespace crema {
 using protocol::vnode_role;
 using protocol::vnode_state;
 
-held_vnode* vnode_table::get(vnode_id id) {
-  auto found = vnodes_.find(id);
-  return found != vnodes_.end() ? &found->second : nullptr;
-}
+held_vnode* vnode_table::get(vnode_id id) { return find_value(vnodes_, id); }
 
 result<held_vnode*> vnode_table::find(vnode_id id) {
   if (auto* at = get(id))

@@ -52,8 +52,7 @@ public:
 
   protocol::incidents incidents_of(node_id member) const {
     std::lock_guard lock{mutex_};
-    auto found = incidents_.find(member);
-    return found != incidents_.end() ? found->second : protocol::incidents{};
+    return value_or(incidents_, member, {});
   }
   std::set<node_id> damaged_members() const {
     std::lock_guard lock{mutex_};

@@ -60,8 +60,7 @@ public:
     if (node == self_)
       return own_;
     std::lock_guard lock{mutex_};
-    auto found = peers_.find(node);
-    return found != peers_.end() ? found->second : disk_level::ample;
+    return value_or(peers_, node, disk_level::ample);
   }
   bool any_is_full() const override { return own_ >= disk_level::full || a_peer_is_full_; }
   bool fits(node_id node, uint64_t bytes) const override {

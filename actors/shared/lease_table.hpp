@@ -104,8 +104,7 @@ public:
   }
   protocol::sync_times sync_times_of(node_id node) const override {
     std::lock_guard lock{mutex_};
-    auto told = sync_times_.find(node);
-    return node == self_ ? pace_.times() : told != sync_times_.end() ? told->second : protocol::sync_times{};
+    return node == self_ ? pace_.times() : value_or(sync_times_, node, {});
   }
   void set_sync_times(node_id peer, protocol::sync_times times) {
     std::lock_guard lock{mutex_};

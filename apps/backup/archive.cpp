@@ -125,8 +125,7 @@ result<void> archive::remove_leftovers() {
 }
 
 const backup_point* archive::find(uint64_t number) const {
-  auto found = std::find_if(points_.begin(), points_.end(), [&](const auto& x) { return x.number == number; });
-  return found != points_.end() ? &*found : nullptr;
+  return first_where(points_, [&](const auto& x) { return x.number == number; });
 }
 
 const backup_point* archive::newest_complete() const {

@@ -108,8 +108,7 @@ std::string saved_bucket::kind() const {
 }
 
 const saved_bucket* backup_point::find_bucket(const std::string& name) const {
-  auto found = std::find_if(buckets.begin(), buckets.end(), [&](const auto& b) { return b.is_called(name); });
-  return found != buckets.end() ? &*found : nullptr;
+  return first_where(buckets, [&](const auto& b) { return b.is_called(name); });
 }
 
 uint64_t backup_point::keys() const {

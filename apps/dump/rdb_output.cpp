@@ -57,8 +57,7 @@ result<void> encode_exported(const command_words& words, const std::map<std::str
   for (size_t i = 1; i < words.size(); ++i) {
     const auto& word = words[i];
     if (type == value_type::hash) {
-      auto deadline = deadlines.find(word);
-      out.add_field(word, words[++i], deadline != deadlines.end() ? deadline->second : 0);
+      out.add_field(word, words[++i], value_or(deadlines, word, 0));
     } else if (type == value_type::zset) {
       CREMA_TRY(auto score, commands::parse_double(word));
       out.add_scored(words[++i], score);

@@ -367,8 +367,7 @@ translation translation_for(const std::string& name) {
         all.emplace(one, function);
     return all;
   }();
-  auto found = by_name.find(name);
-  return found != by_name.end() ? found->second : nullptr;
+  return value_or(by_name, name, nullptr);
 }
 
 /// Says why crema would refuse the command, whatever the keys hold; empty if it would not.

@@ -19,8 +19,7 @@ namespace {
 constexpr std::chrono::milliseconds retry_pause{50};
 
 const resp_reply* first_error_in(const std::vector<resp_reply>& replies) {
-  auto found = std::find_if(replies.begin(), replies.end(), [](const auto& x) { return x.is_error(); });
-  return found != replies.end() ? &*found : nullptr;
+  return first_where(replies, [](const auto& x) { return x.is_error(); });
 }
 
 uint64_t added_bytes_of(const std::vector<command_words>& writes) {
@@ -61,8 +60,7 @@ result<void> marked_target::open() {
 }
 
 const bucket_facts* marked_target::bucket_with_db(uint64_t db) const {
-  auto found = std::find_if(buckets().begin(), buckets().end(), [db](const auto& x) { return x.db == db; });
-  return found != buckets().end() ? &*found : nullptr;
+  return first_where(buckets(), [db](const auto& x) { return x.db == db; });
 }
 
 /// A live import can get several snapshots, so each forecast begins with the present sizes.

@@ -11,10 +11,7 @@
 
 namespace crema::cli::importer {
 
-uint64_t replayer::final_db(uint64_t db) const {
-  auto found = final_dbs_.find(db);
-  return found != final_dbs_.end() ? found->second : db;
-}
+uint64_t replayer::final_db(uint64_t db) const { return value_or(final_dbs_, db, db); }
 
 result<const bucket_facts*> replayer::bucket_of(uint64_t db) {
   db = final_db(db);

@@ -213,8 +213,7 @@ void agreement::hear_myself(monotonic now, agreement_outbox& out) {
 }
 
 const voter* agreement::find(node_id node) const {
-  auto i = std::find_if(voters_.begin(), voters_.end(), [node](const voter& x) { return x.node == node; });
-  return i == voters_.end() ? nullptr : &*i;
+  return first_where(voters_, [node](const voter& x) { return x.node == node; });
 }
 
 } // namespace crema::protocol

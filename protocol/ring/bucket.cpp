@@ -39,8 +39,7 @@ void bucket::set_copies(uint32_t count) {
 }
 
 const bucket* successor_among(const std::vector<bucket>& all, bucket_id id) {
-  auto found = std::find_if(all.begin(), all.end(), [id](const bucket& b) { return b.predecessor == id; });
-  return found != all.end() ? &*found : nullptr;
+  return first_where(all, [id](const bucket& b) { return b.predecessor == id; });
 }
 
 bool bucket::owners_must_meet() const {

@@ -27,8 +27,7 @@ const member* member_with_id(const std::vector<member>& members, node_id id) {
 const member* ring::find(node_id id) const { return member_with_id(members, id); }
 
 const member* ring::find(std::string_view name) const {
-  auto i = std::find_if(members.begin(), members.end(), [name](const member& m) { return m.name == name; });
-  return i != members.end() ? &*i : nullptr;
+  return first_where(members, [name](const member& m) { return m.name == name; });
 }
 
 namespace {
@@ -112,9 +111,7 @@ const bucket* ring::find_bucket(bucket_id id) const {
 }
 
 const replica_group* ring::group_of(node_id node) const {
-  auto i =
-      std::find_if(groups.begin(), groups.end(), [node](const replica_group& g) { return contains(g.nodes, node); });
-  return i != groups.end() ? &*i : nullptr;
+  return first_where(groups, [node](const replica_group& g) { return contains(g.nodes, node); });
 }
 
 bool ring::joint(partition_id partition, copies n) const {

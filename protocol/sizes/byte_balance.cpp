@@ -93,8 +93,7 @@ private:
     double cost = 0;
     for (size_t i = 0; i < owners.size() && x.by_position[i] > 0; ++i) {
       auto& target = disks_.at(owners[i]);
-      auto held = x.held.find(owners[i]);
-      auto copied = std::max(0.0, x.by_position[i] - (held != x.held.end() ? held->second : 0));
+      auto copied = std::max(0.0, x.by_position[i] - value_or(x.held, owners[i], 0));
       auto added = sign * x.by_position[i];
       cost += added * (2 * target.bytes + added) / target.owner->weight + sign * 2 * tolerated_gap * mean_ * copied;
       target.bytes += added;

@@ -43,8 +43,7 @@ scrub_comparison::step scrub_comparison::on_hashes(step answered, std::vector<ra
 }
 
 content_hashes scrub_comparison::listed(size_t owner, const std::string& key) const {
-  auto found = listed_[owner].listed.find(key);
-  return found != listed_[owner].listed.end() ? found->second : content_hashes{};
+  return value_or(listed_[owner].listed, key, {});
 }
 
 /// The keys whose visible content is not the same at all owners.

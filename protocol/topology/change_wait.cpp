@@ -34,10 +34,7 @@ public:
   }
 
 private:
-  node_progress progress_of(node_id node) const {
-    auto told = state_.progress.find(node);
-    return told != state_.progress.end() ? told->second : node_progress{};
-  }
+  node_progress progress_of(node_id node) const { return value_or(state_.progress, node, {}); }
   bool is_gone(node_id node) const {
     const auto* m = now_.find(node);
     return m == nullptr || m->state == member_state::gone;

@@ -84,20 +84,15 @@ ring_table topology_draft::deal(const ring_table& rows) const {
 }
 
 member* topology_draft::find(const std::string& name) {
-  auto i = std::find_if(members.begin(), members.end(), [&](const member& m) { return m.name == name; });
-  return i != members.end() ? &*i : nullptr;
+  return first_where(members, [&](const member& m) { return m.name == name; });
 }
 
 bucket* topology_draft::find_bucket(const std::string& name) {
-  auto i = std::find_if(buckets.begin(), buckets.end(), [&](const bucket& b) { return b.name == name; });
-  return i != buckets.end() ? &*i : nullptr;
+  return first_where(buckets, [&](const bucket& b) { return b.name == name; });
 }
 
 const replica_group* topology_draft::group_of(node_id node) const {
-  for (const auto& g : groups)
-    if (contains(g.nodes, node))
-      return &g;
-  return nullptr;
+  return first_where(groups, [node](const auto& g) { return contains(g.nodes, node); });
 }
 
 std::string topology_draft::group_names() const {

@@ -229,10 +229,8 @@ vnode_moves choose_moves(const ring& x, const ring_table& table, move_facts fact
   vnode_moves out;
   for (const auto* all : {&x.buckets, &x.hidden})
     for (const auto& b : *all)
-      for (auto partition : partitions_in_use(x, b)) {
-        auto size = bytes.find({b.id, partition});
-        choose_move(x, b, partition, table[partition], size != bytes.end() ? size->second : 0, facts, out);
-      }
+      for (auto partition : partitions_in_use(x, b))
+        choose_move(x, b, partition, table[partition], value_or(bytes, {b.id, partition}, 0), facts, out);
   return out;
 }
 

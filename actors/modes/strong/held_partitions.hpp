@@ -55,10 +55,7 @@ struct held_partition {
 };
 
 struct held_partitions {
-  held_partition* find(vnode_id id) const {
-    auto found = by_id.find(id);
-    return found != by_id.end() ? found->second : nullptr;
-  }
+  held_partition* find(vnode_id id) const { return value_or(by_id, id, nullptr); }
   /// The next tick visits the partition.
   void note_event(held_partition& x) { ticks.on_event(x.id, x.ticks); }
   /// So does the next flush.

@@ -56,8 +56,7 @@ strong_operation::~strong_operation() {
 
 const protocol::strong::partition_roles* strong_operation::roles() const {
   const auto& all = context_.peers.ring().roles;
-  auto found = all.find({bucket->id, partition});
-  return found != all.end() ? &found->second : nullptr;
+  return find_value(all, {bucket->id, partition});
 }
 
 bool strong_operation::is_outdated(const protocol::ring& ring) const {

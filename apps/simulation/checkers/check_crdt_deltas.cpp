@@ -137,8 +137,7 @@ public:
 
 private:
   static crdt_state::run run_in(const crdt_state& state, const crdt_state::item& name) {
-    auto found = state.runs.find(name);
-    return found != state.runs.end() ? found->second : crdt_state::run{};
+    return value_or(state.runs, name, {});
   }
   bool has_to_go(const crdt_state::item& name) const {
     return wanted_.replaces(name.first) || (w_.id.counter != 0 && read_.view.has_other_type(name));

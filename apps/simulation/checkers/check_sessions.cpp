@@ -53,8 +53,7 @@ public:
 
 private:
   const key_model* key_of(const operation& op) const {
-    auto found = m_.keys().find({op.request.bucket, op.request.key});
-    return found != m_.keys().end() ? &found->second : nullptr;
+    return find_value(m_.keys(), {op.request.bucket, op.request.key});
   }
 
   void begin(size_t i) {

@@ -364,18 +364,14 @@ void check_dropped(const evidence& e, size_t node, const storage::store& store,
 
 void check_held(const evidence& e, size_t node, const std::map<std::string, uint64_t>& counters, uint64_t vnodes,
                 findings& out) {
-  auto found = counters.find("vnodes");
-  if (auto held = found == counters.end() ? 0 : found->second; held != vnodes)
+  if (auto held = value_or(counters, "vnodes", 0); held != vnodes)
     out.push_back(
         {"bounded memory", fmt::format("{} has {} vnodes and not {}", e.cluster.nodes[node].name, held, vnodes), {}});
 }
 
 void check_settled(const evidence& e, size_t node, const std::map<std::string, uint64_t>& counters, findings& out) {
   const auto& name = e.cluster.nodes[node].name;
-  auto count = [&](const char* counter) {
-    auto found = counters.find(counter);
-    return found == counters.end() ? uint64_t{0} : found->second;
-  };
+  auto count = [&](const char* counter) { return value_or(counters, counter, {}); };
   if (counters.count("in_flight") == 0 || count("status_unanswered") > 0)
     out.push_back({"bounded memory", fmt::format("{} does not tell its counters: an actor is stuck", name), {}});
   if (count("unfit") > 0)

@@ -16,8 +16,7 @@ message_kind kind_of_message(const protocol::strong::transaction_message& m) {
       {step::vote, message_kind::vote},       {step::commit, message_kind::decision},
       {step::abort, message_kind::decision},  {step::resolved, message_kind::resolved},
       {step::ask, message_kind::ask}};
-  auto found = by_step.find(m.what);
-  return found != by_step.end() ? found->second : message_kind::other;
+  return value_or(by_step, m.what, message_kind::other);
 }
 
 message_kind kind_of_message(const protocol::strong::log_message& m) {

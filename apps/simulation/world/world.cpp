@@ -29,8 +29,7 @@ config::cluster_config with_spares(config::cluster_config cluster, size_t spares
 } // namespace
 
 const config::bucket_config* find_bucket(const config::cluster_config& cluster, bucket_id id) {
-  auto found = std::find_if(cluster.buckets.begin(), cluster.buckets.end(), [id](const auto& b) { return b.id == id; });
-  return found != cluster.buckets.end() ? &*found : nullptr;
+  return first_where(cluster.buckets, [id](const auto& b) { return b.id == id; });
 }
 
 world::impl::impl(options o)

@@ -220,14 +220,11 @@ uint32_t get_quorum::answered() const {
 // -- Choosing nodes --
 
 get_quorum::node* get_quorum::find(node_id id) {
-  auto i = std::find_if(nodes_.begin(), nodes_.end(), [id](const node& x) { return x.id == id; });
-  return i == nodes_.end() ? nullptr : &*i;
+  return first_where(nodes_, [id](const node& x) { return x.id == id; });
 }
 
 get_quorum::node* get_quorum::unasked() {
-  auto i = std::find_if(nodes_.begin(), nodes_.end(),
-                        [](const node& x) { return x.usable() && x.wanted == asked::nothing; });
-  return i == nodes_.end() ? nullptr : &*i;
+  return first_where(nodes_, [](const node& x) { return x.usable() && x.wanted == asked::nothing; });
 }
 
 /// The first requirement that the nodes selected by `counts` do not meet. `needed` is 0 if they meet all.

@@ -308,9 +308,7 @@ shortfall put_quorum::missing(Predicate counts) const {
 
 /// Skips a dot source of an older ring that has answered or failed. That node can return only as a fallback.
 put_quorum::node* put_quorum::find(node_id id) {
-  auto i = std::find_if(nodes_.begin(), nodes_.end(),
-                        [id](const node& x) { return x.id == id && !(x.former && x.what == state::failed); });
-  return i == nodes_.end() ? nullptr : &*i;
+  return first_where(nodes_, [id](const node& x) { return x.id == id && !(x.former && x.what == state::failed); });
 }
 
 /// Adds a fallback in place of an unavailable node, and sends it the delta at once if that exists.

@@ -51,15 +51,13 @@ const vnode_note* sync_mirror::mirrored(node_id peer, vnode_id vnode) const {
   auto p = peers.find(peer);
   if (p == peers.end())
     return nullptr;
-  auto note = p->second.notes.find(vnode);
-  return note == p->second.notes.end() ? nullptr : &note->second;
+  return find_value(p->second.notes, vnode);
 }
 
 const vnode_note* sync_mirror::note_of(node_id node, vnode_id vnode) const {
   if (node != self)
     return mirrored(node, vnode);
-  auto v = own.find(vnode);
-  return v == own.end() ? nullptr : &v->second;
+  return find_value(own, vnode);
 }
 
 const vnode_note* sync_mirror::note_of_linked(node_id node, vnode_id vnode) const {

@@ -18,10 +18,8 @@ auto first_from(Replies& all, uint64_t number) {
 } // namespace
 
 const kept_replies::kept* kept_replies::find(uint64_t client, uint64_t number) const {
-  if (is_awaited(number)) {
-    auto found = awaited_.find({client, number});
-    return found != awaited_.end() ? &found->second : nullptr;
-  }
+  if (is_awaited(number))
+    return find_value(awaited_, {client, number});
   auto of = clients_.find(client);
   if (of == clients_.end() || number > of->second.highest)
     return nullptr;
