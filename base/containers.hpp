@@ -18,6 +18,26 @@ void erase_if(Container& all, Condition is_erased) {
       x = is_erased(*x) ? all.erase(x) : std::next(x);
 }
 
+template <class Range, class Condition>
+bool any_of(Range&& all, Condition holds) {
+  return std::any_of(all.begin(), all.end(), holds);
+}
+
+template <class Range, class Condition>
+bool all_of(Range&& all, Condition holds) {
+  return std::all_of(all.begin(), all.end(), holds);
+}
+
+template <class Range, class Condition>
+bool none_of(Range&& all, Condition holds) {
+  return std::none_of(all.begin(), all.end(), holds);
+}
+
+template <class Range, class Condition>
+auto count_if(Range&& all, Condition holds) {
+  return std::count_if(all.begin(), all.end(), holds);
+}
+
 /// A linear search.
 template <class Range, class Value>
 bool contains(const Range& all, const Value& wanted) {

@@ -36,7 +36,7 @@ std::vector<saved_line> without_lines(std::vector<saved_line> lines, Condition i
 
 bool is_one_word(std::string_view text) {
   return text.find_first_of(blanks) == std::string_view::npos &&
-         std::any_of(text.begin(), text.end(), [](unsigned char c) { return std::isalnum(c) != 0; });
+         any_of(text, [](unsigned char c) { return std::isalnum(c) != 0; });
 }
 
 } // namespace
@@ -74,7 +74,7 @@ result<saved_password> read_password(std::string_view bytes) {
   saved_password x{std::string{first.text}, {}};
   if (x.text.find_first_of(std::string_view{"\r\0", 2}) != std::string::npos)
     return fail("has a carriage return or a null byte in line " + std::to_string(first.number));
-  if (std::any_of(lines.begin(), lines.end(), [&first](const auto& line) { return line.text != first.text; }))
+  if (any_of(lines, [&first](const auto& line) { return line.text != first.text; }))
     x.doubt = "has several lines, and only line " + std::to_string(first.number) + " is the password";
   else if (without_blanks(first.text) != first.text)
     x.doubt = "begins or ends with a space, which is a part of the password";

@@ -107,7 +107,7 @@ template <bool ReadOnly>
 result<reply> bitfield(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto operations, parse_field_operations({args, 2}, keys.meter()));
   auto writes = [](const field_operation& x) { return x.what != field_operation::kind::get; };
-  if (ReadOnly && std::any_of(operations.begin(), operations.end(), writes))
+  if (ReadOnly && any_of(operations, writes))
     return fail("ERR BITFIELD_RO only supports the GET subcommand");
   CREMA_CHECK(keys.find_as(args[1], value_type::string));
   reply_items values{keys.meter()};

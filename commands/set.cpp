@@ -17,7 +17,7 @@ result<collection> open_set(keyspace& keys, const std::string& key) {
 reply in_set_order(reply members) {
   auto& items = members.items;
   auto is_integer = [](const reply& x) { return to_integer(x.text).has_value(); };
-  if (items.size() <= ordered_size_max && std::all_of(items.begin(), items.end(), is_integer))
+  if (items.size() <= ordered_size_max && all_of(items, is_integer))
     std::sort(items.begin(), items.end(),
               [](const reply& a, const reply& b) { return to_integer(a.text) < to_integer(b.text); });
   return members;

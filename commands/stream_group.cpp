@@ -101,7 +101,7 @@ result<reply> xack(const arguments& args, keyspace& keys) {
   if (!group)
     return reply::integer(0);
   CREMA_TRY(auto ids, stream_id::parse_all({args, 3}, keys.meter()));
-  auto acknowledged = std::count_if(ids.begin(), ids.end(), [&group](auto id) { return group->erase_pending(id); });
+  auto acknowledged = count_if(ids, [&group](auto id) { return group->erase_pending(id); });
   if (acknowledged > 0)
     x.commit({});
   return reply::integer(acknowledged);

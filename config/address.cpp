@@ -12,7 +12,7 @@ namespace crema::config {
 namespace {
 
 bool all_digits(const std::string& text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
+  return !text.empty() && all_of(text, [](char c) { return c >= '0' && c <= '9'; });
 }
 
 /// @returns 0 if it is none.

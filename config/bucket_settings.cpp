@@ -107,7 +107,7 @@ nlohmann::json rows_json(const protocol::bucket& bucket, unsigned always, const 
 } // namespace
 
 std::string check_bucket_name(const std::string& name) {
-  if (!name.empty() && std::all_of(name.begin(), name.end(), [](char c) { return c >= '0' && c <= '9'; }))
+  if (!name.empty() && all_of(name, [](char c) { return c >= '0' && c <= '9'; }))
     return "is a number, which SELECT would read as a db";
   return check_name(name);
 }

@@ -70,7 +70,7 @@ namespace {
 uint64_t fingerprint_of(const cluster_config& config, const std::vector<node_config>& nodes) {
   std::string text;
   protocol::byte_writer out{text};
-  auto grouped = std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return !node.group.empty(); });
+  auto grouped = any_of(nodes, [](const auto& node) { return !node.group.empty(); });
   out.u8(grouped ? 2 : 1);
   out.bytes(config.cluster);
   out.varint(config.partitions);

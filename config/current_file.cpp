@@ -137,7 +137,7 @@ private:
     for (const auto& b : list_in(topology_, "buckets")) {
       buckets.push_back(configured_bucket(b));
       auto is_there = [&b](const json& m) { return text_in(m, "zone") == text_in(b, "primary_zone"); };
-      if (std::none_of(members_.begin(), members_.end(), is_there)) // A file may not name a zone without nodes.
+      if (none_of(members_, is_there)) // A file may not name a zone without nodes.
         buckets.back().erase("primary_zone");
     }
     return buckets;

@@ -66,8 +66,7 @@ void check_zone_settings(const cluster_config& config, std::vector<problem>& pro
   if (config.nodes.size() < 2) // The file of a node that joins may name only that node.
     return;
   const auto members = members_of(config);
-  auto needs_table =
-      std::any_of(config.buckets.begin(), config.buckets.end(), [](const auto& b) { return b.counts_per_zone(); });
+  auto needs_table = any_of(config.buckets, [](const auto& b) { return b.counts_per_zone(); });
   const auto table = needs_table ? claim_ring(config).owners : protocol::ring_table{};
   for (size_t i = 0; i < config.buckets.size(); ++i) {
     const auto& b = config.buckets[i];

@@ -191,7 +191,7 @@ std::optional<json> read(std::string_view text, bool comments, std::vector<probl
 bool begins_with(std::string_view text, std::string_view with) { return text.substr(0, with.size()) == with; }
 
 bool is_plain_word(const std::string& name) {
-  return !name.empty() && name.size() <= quoted_bytes_max && std::all_of(name.begin(), name.end(), [](char c) {
+  return !name.empty() && name.size() <= quoted_bytes_max && all_of(name, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
   });
 }

@@ -67,14 +67,14 @@ std::vector<std::string> listening_addresses(const std::string& host) {
 
 bool is_local_only(const std::string& host) {
   auto addresses = listening_addresses(host);
-  return std::all_of(addresses.begin(), addresses.end(), is_loopback);
+  return all_of(addresses, is_loopback);
 }
 
 std::string misleading_name(const std::string& host) {
   if (host == "localhost" || is_number(host) || crema::split(host).size() > 1)
     return {};
   auto addresses = listening_addresses(host);
-  if (!std::all_of(addresses.begin(), addresses.end(), is_loopback))
+  if (!all_of(addresses, is_loopback))
     return {};
   return fmt::format("\"{}\" is {} on this machine, so no other machine reaches it (allowed: a network address, or a "
                      "name that /etc/hosts maps to one)",

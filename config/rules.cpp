@@ -146,8 +146,7 @@ void check_groups(const cluster_config& config, std::vector<problem>& problems) 
   for (size_t i = 0; i < config.nodes.size(); ++i)
     groups[config.nodes[i].group].push_back(i);
   auto none = groups.empty() || groups.rbegin()->first.empty();
-  auto too_large =
-      std::any_of(groups.begin(), groups.end(), [](const auto& g) { return g.second.size() > protocol::copies_max; });
+  auto too_large = any_of(groups, [](const auto& g) { return g.second.size() > protocol::copies_max; });
   for (size_t i = 0; i < config.buckets.size(); ++i)
     if (config.buckets[i].n == protocol::whole_group && !groups.empty() && (none || too_large))
       problems.push_back({"buckets[" + std::to_string(i) + "].n",
@@ -158,7 +157,7 @@ void check_groups(const cluster_config& config, std::vector<problem>& problems) 
   auto named = groups.rbegin();
   for (auto i : groups[""]) {
     auto path = node_path(i) + ".group";
-    if (std::none_of(problems.begin(), problems.end(), [&](const problem& p) { return p.path == path; }))
+    if (none_of(problems, [&](const problem& p) { return p.path == path; }))
       problems.push_back({path,
                           "is absent, but " + node_path(named->second.front()) + " is in group " + quoted(named->first),
                           "a group for each node, or for none"});
@@ -182,7 +181,7 @@ std::string check_name(const std::string& name) {
     return "is empty";
   if (name.size() > 64)
     return "is too long";
-  if (!std::all_of(name.begin(), name.end(), [](char c) { return is_one_of(c, "._-"); }))
+  if (!all_of(name, [](char c) { return is_one_of(c, "._-"); }))
     return "has a character that is not allowed";
   if (name == "." || name == "..")
     return "cannot be part of a path";
@@ -207,7 +206,7 @@ std::string check_host(const std::string& host) {
     return "is too long";
   if (host.find(' ') != std::string::npos)
     return "has a space";
-  if (!std::all_of(host.begin(), host.end(), [](char c) { return is_one_of(c, ".:_%-"); }))
+  if (!all_of(host, [](char c) { return is_one_of(c, ".:_%-"); }))
     return "has a character that is not allowed";
   if (std::count(host.begin(), host.end(), ':') == 1)
     return "has a port";

@@ -17,7 +17,7 @@ uint32_t usable_cores() {
 }
 
 uint32_t nodes_on_host(const cluster_config& config, const std::string& host) {
-  auto nodes = std::count_if(config.nodes.begin(), config.nodes.end(), [&](const auto& n) { return n.host == host; });
+  auto nodes = count_if(config.nodes, [&](const auto& n) { return n.host == host; });
   return std::max(static_cast<uint32_t>(nodes), 1U);
 }
 

@@ -44,8 +44,7 @@ rocksdb::Status check_blob_files(database& db) {
     if (std::filesystem::file_size(path, missing) == x.blob_file_size)
       continue;
     auto now = data_files_of(db); // A compaction may have deleted the file meanwhile.
-    if (std::none_of(now.blob_files.begin(), now.blob_files.end(),
-                     [&x](const auto& y) { return y.blob_file_number == x.blob_file_number; }))
+    if (none_of(now.blob_files, [&x](const auto& y) { return y.blob_file_number == x.blob_file_number; }))
       continue;
     if (!missing || missing == std::errc::no_such_file_or_directory)
       return rocksdb::Status::Corruption(path, missing ? "is missing" : "has the wrong size");

@@ -2,6 +2,8 @@
 // full disk, a lack of descriptors, wrong permissions, a lock or a newer format leave the data intact.
 #pragma once
 
+#include "base/containers.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <string>
@@ -31,7 +33,7 @@ inline bool is_damage(std::string_view error) { return error.find(damage_words) 
 /// the same ones, so they are a verdict only if they come again.
 inline bool is_media_error(std::string_view error) {
   auto codes = {EIO, EBADMSG, EUCLEAN}; // ext4 and XFS report their own checksums with the last two.
-  return std::any_of(codes.begin(), codes.end(), [error](int code) {
+  return any_of(codes, [error](int code) {
     return error.find(": " + std::generic_category().message(code)) != std::string_view::npos;
   });
 }

@@ -153,7 +153,7 @@ result<void> mark_redundant(const std::string& directory) {
 
 bool read_files::shows_failed_volume() const {
   auto is_gone = [](const std::string& path) { return is_table(path) && fails_at_both_ends(path); };
-  return 2 * static_cast<size_t>(std::count_if(unreadable.begin(), unreadable.end(), is_gone)) > tables;
+  return 2 * static_cast<size_t>(count_if(unreadable, is_gone)) > tables;
 }
 
 result<read_files> read_database_files(const std::string& directory) {
@@ -162,7 +162,7 @@ result<read_files> read_database_files(const std::string& directory) {
     for (const auto& entry : fs::directory_iterator{directory + "/db"})
       if (!entry.is_directory())
         files.unreadable.push_back(entry.path());
-    files.tables = static_cast<size_t>(std::count_if(files.unreadable.begin(), files.unreadable.end(), is_table));
+    files.tables = static_cast<size_t>(count_if(files.unreadable, is_table));
     read_again(files);
     return files;
   });

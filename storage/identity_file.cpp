@@ -134,7 +134,7 @@ status write_identity(const std::string& directory, const identity_record& recor
 }
 
 bool is_a_copy(const std::string& directory, const identity_record& record) {
-  return std::any_of(record.born.begin(), record.born.end(), [&](const auto& file) {
+  return any_of(record.born, [&](const auto& file) {
     auto path = directory;
     auto now = birth_of(path.append("/").append(file.first));
     return !file.second.empty() && !now.empty() && file.second != now;

@@ -236,7 +236,7 @@ struct coordinator_state : request_port, listing_port {
   }
   void on_requests(client_batch batch) {
     auto is_large = [](const client_request& x) { return x.value.size() >= off_lane_bytes(); };
-    if (self->is_on_lane() && std::any_of(batch.requests.begin(), batch.requests.end(), is_large)) {
+    if (self->is_on_lane() && any_of(batch.requests, is_large)) {
       leave_lane();
       postponed = std::move(batch);
     } else {

@@ -358,8 +358,7 @@ void request_table::on_answer(node_id from, replica_answer answer, monotonic at)
 }
 
 bool request_table::has_large_request() const {
-  return std::any_of(pending_.begin(), pending_.end(),
-                     [](const auto& x) { return x.second->request.value.size() >= off_lane_bytes(); });
+  return any_of(pending_, [](const auto& x) { return x.second->request.value.size() >= off_lane_bytes(); });
 }
 
 bool request_table::on_sending(uint64_t request) {

@@ -141,7 +141,7 @@ void publish(gossiper_self self, const std::vector<protocol::failure_detector::c
       self->send(listener, peer_liveness{c.node, c.up, c.why, c.loss});
     st.relays->on_liveness(c.node, c.up);
   }
-  if (std::any_of(changes.begin(), changes.end(), [](const auto& c) { return !c.up; }))
+  if (any_of(changes, [](const auto& c) { return !c.up; }))
     beat_all(self); // Peers may use this node as their relay to it.
 }
 
@@ -203,8 +203,7 @@ void set_members(gossiper_self self, const protocol::ring& ring) {
 void on_peers_changed(gossiper_self self) {
   const auto& st = self->state;
   if (auto& clock = st.env->shared.write().clock)
-    clock->bound_drift(
-        std::any_of(st.peers.begin(), st.peers.end(), [](const auto& p) { return p.second.version < any_time_since; }));
+    clock->bound_drift(any_of(st.peers, [](const auto& p) { return p.second.version < any_time_since; }));
 }
 
 /// How far a peer is with the ring.

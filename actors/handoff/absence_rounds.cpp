@@ -34,7 +34,7 @@ std::string absence_rounds::note_for(node_id peer) const {
 }
 
 void absence_rounds::end_round() {
-  if (std::none_of(ctx_.ring->buckets.begin(), ctx_.ring->buckets.end(), [](auto& b) { return b.has_sessions(); }))
+  if (none_of(ctx_.ring->buckets, [](auto& b) { return b.has_sessions(); }))
     return;
   auto found = survey_.survey(ctx_.mirror());
   publish();
@@ -45,8 +45,7 @@ void absence_rounds::publish() {
   const auto& ring = *ctx_.ring;
   auto present = survey_.present(ring);
   std::set<bucket_id> buckets;
-  if (std::any_of(ring.members.begin(), ring.members.end(),
-                  [&present](const auto& m) { return !present.contains(m.id); }))
+  if (any_of(ring.members, [&present](const auto& m) { return !present.contains(m.id); }))
     buckets = protocol::buckets_to_summarize(ring, present,
                                              protocol::vacate_after(ring, ctx_.env->config.vacate_after).count() > 0);
   ctx_.env->shared.write().settled.set_present(ctx_.ring, present, std::move(buckets), survey_.common_level(ring));

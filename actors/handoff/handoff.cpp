@@ -265,8 +265,7 @@ void on_liveness(handoff_state& st, const peer_liveness& x) {
 
 /// Adjusts the rate of background work to the latency of clients since the last round.
 void weigh_load(handoff_state& st) {
-  auto working = moves(st) || std::any_of(st.peers.begin(), st.peers.end(),
-                                          [&](const auto& p) { return st.is_recent(p.second.moved); });
+  auto working = moves(st) || any_of(st.peers, [&](const auto& p) { return st.is_recent(p.second.moved); });
   st.budget.on_foreground(st.load.took.tail(), st.load.took.count(), working);
   st.load = {};
 }
@@ -291,7 +290,7 @@ void look_for_delays(handoff_state& st) {
   auto now = st.now();
   auto limit = now - silence_max(st.env->config);
   auto stood_still = std::exchange(st.ticked, now) < limit;
-  auto silent = std::any_of(st.peers.begin(), st.peers.end(), [&](const auto& p) {
+  auto silent = any_of(st.peers, [&](const auto& p) {
     auto heard = st.heard.find(p.first);
     return heard == st.heard.end() || heard->second < limit;
   });

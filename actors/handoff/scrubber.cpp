@@ -133,7 +133,7 @@ std::string scrubber::carry_out(const repair_order& order) {
 
 bool scrubber::is_upgraded_and_in_sync() {
   const auto& members = ctx_.ring->members;
-  return protocol::roles_complete(*ctx_.ring) && std::all_of(members.begin(), members.end(), [this](const auto& m) {
+  return protocol::roles_complete(*ctx_.ring) && all_of(members, [this](const auto& m) {
            auto peer = ctx_.peers.find(m.id);
            return m.id == ctx_.env->self || m.is_vacated() ||
                   (peer != ctx_.peers.end() && peer->second.version >= first_without_log_gaps);
@@ -176,10 +176,9 @@ void scrubber::begin_scrub_if_due() {
   if (now < *scrub_due_ || job_.running)
     return;
   const auto& members = ctx_.ring->members;
-  auto all_there =
-      incomplete_vnodes(ctx_.mirror()) == 0 && std::all_of(members.begin(), members.end(), [this](const auto& m) {
-        return m.id == ctx_.env->self || m.is_vacated() || ctx_.mirror().is_linked(m.id);
-      });
+  auto all_there = incomplete_vnodes(ctx_.mirror()) == 0 && all_of(members, [this](const auto& m) {
+                     return m.id == ctx_.env->self || m.is_vacated() || ctx_.mirror().is_linked(m.id);
+                   });
   if (all_there || now - *scrub_due_ > scrub_postponed)
     begin_scrub({}, true, false);
 }

@@ -43,7 +43,7 @@ handoff_memory load_handoff_memory(const storage::store& store, const protocol::
     return number;
   };
   auto is_first_of_its_name = [&ring](const protocol::member& m) {
-    return std::none_of(ring.removed.begin(), ring.removed.end(), [&m](const auto& r) { return r.name == m.name; });
+    return none_of(ring.removed, [&m](const auto& r) { return r.name == m.name; });
   };
   memory.scrubbed_ms = load(stored_number::scrubbed_ms);
   memory.gaps_scrubbed = load(stored_number::gaps_scrubbed) == 1U;

@@ -126,7 +126,7 @@ void sync_rounds::ask_for_reports(bool soon) {
 
 void sync_rounds::hurry_peers() {
   auto is_awaited = [this](const auto& p) { return ctx_.planner->waits_for_round_of(p.first); };
-  if (hurrying_ || std::none_of(ctx_.peers.begin(), ctx_.peers.end(), is_awaited))
+  if (hurrying_ || none_of(ctx_.peers, is_awaited))
     return;
   hurrying_ = true;
   ctx_.after(hurry_interval, [this] {

@@ -162,8 +162,8 @@ void sync_sessions::ask_queued(node_id from) {
     auto& demand = s->demand;
     demand.bytes_max = size_t{16} * ctx_.env->pages.bytes_max;
     demand.bytes_per_s = ctx_.pace();
-    demand.sessions = static_cast<size_t>(
-        std::count_if(sessions_.begin(), sessions_.end(), [from](const auto& x) { return x.second->from == from; }));
+    demand.sessions =
+        static_cast<size_t>(count_if(sessions_, [from](const auto& x) { return x.second->from == from; }));
     s->asked_bytes = std::clamp(s->boost.bytes_min(), page_size(window, demand), 8 * demand.bytes_max);
     s->in_flight.emplace(window, std::max(s->asked_bytes, source.oversize), now);
     ask(static_cast<uint32_t>(s->asked_bytes));
@@ -296,8 +296,7 @@ void sync_sessions::begin_round() {
 bool sync_sessions::is_busy(node_id from) const {
   auto peer = ctx_.peers.find(from);
   auto was_stuck = peer != ctx_.peers.end() && peer->second.stuck && ctx_.now() < *peer->second.stuck + stuck_memory;
-  return std::any_of(sessions_.begin(), sessions_.end(),
-                     [&](const auto& x) { return x.second->from == from && (was_stuck || x.second->stuck); });
+  return any_of(sessions_, [&](const auto& x) { return x.second->from == from && (was_stuck || x.second->stuck); });
 }
 
 /// Null: the vnode has a session, had one since the last round, or is taking the writes that were held back.
@@ -341,7 +340,7 @@ void sync_sessions::start_refill(const protocol::refill_task& task) {
 }
 
 bool sync_sessions::has_stuck_page() const {
-  return std::any_of(sessions_.begin(), sessions_.end(), [](const auto& x) { return x.second->stuck; });
+  return any_of(sessions_, [](const auto& x) { return x.second->stuck; });
 }
 
 void sync_sessions::probe_stuck() {
@@ -379,7 +378,7 @@ void sync_sessions::tell_refills() {
 
 void sync_sessions::start_sessions() {
   auto moving = [this](bool only_refills) {
-    return static_cast<size_t>(std::count_if(sessions_.begin(), sessions_.end(), [&](const auto& x) {
+    return static_cast<size_t>(count_if(sessions_, [&](const auto& x) {
       return !x.second->stuck && (!only_refills || refilling_.count(x.first) > 0);
     }));
   };

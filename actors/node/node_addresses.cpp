@@ -21,7 +21,7 @@ void on_addresses(node_self self, const address_notes& x) {
   if (st.options.ring_changed)
     st.options.ring_changed(st.ring);
   for (const auto& n : learned.news) {
-    auto was_there = std::any_of(before->members.begin(), before->members.end(), [&n](const auto& m) {
+    auto was_there = any_of(before->members, [&n](const auto& m) {
       return m.id == n.node && m.host == n.host && m.peer_port == n.peer_port;
     });
     if (n.node == st.env->self || was_there)

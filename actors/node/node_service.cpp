@@ -118,8 +118,7 @@ void on_drain(node_self self, const topology_query& query) {
 
 void become_ready(node_self self, bool at_last) {
   const auto& st = self->state;
-  auto all_up = std::all_of(st.peers.begin(), st.peers.end(),
-                            [&st](const auto& each) { return each.second.up || st.ring->is_vacated(each.first); });
+  auto all_up = all_of(st.peers, [&st](const auto& each) { return each.second.up || st.ring->is_vacated(each.first); });
   auto whole = all_up && st.incomplete && st.incomplete->count == 0;
   auto serves = st.waited && st.incomplete && st.incomplete->beginning == 0; // With those that are there.
   if (!whole && !serves && !at_last)

@@ -193,7 +193,7 @@ bool has_left(const storage::store& store, const protocol::ring& ring, const std
     return true;
   auto in_use = ring.find(name) != nullptr; // By this node, or by another one.
   const auto& all = ring.removed;
-  if (std::none_of(all.begin(), all.end(), [&](const auto& m) { return m.name == name && m.directory == directory; }))
+  if (none_of(all, [&](const auto& m) { return m.name == name && m.directory == directory; }))
     return !in_use;
   return in_use || ring.find_removed(name)->directory != directory || !left.empty();
 }

@@ -157,7 +157,7 @@ nlohmann::json status_json(node_self self) {
       ++owned[o];
     ++first[owners[p].front()];
   }
-  if (std::all_of(ring.buckets.begin(), ring.buckets.end(), [](const auto& b) { return b.has_primaries(); })) {
+  if (all_of(ring.buckets, [](const auto& b) { return b.has_primaries(); })) {
     first.clear();
     for (const auto& [vnode, roles] : ring.roles)
       ++first[roles.primary];
@@ -326,7 +326,7 @@ void add_sync(nlohmann::json& status, const node_env& env, const protocol::ring&
                      {"it_lacks", p.ahead}});
   status["hints"] = std::move(hints);
   status["sync"] = std::move(peers);
-  if (std::none_of(ring.buckets.begin(), ring.buckets.end(), [](const auto& b) { return b.has_sessions(); }))
+  if (none_of(ring.buckets, [](const auto& b) { return b.has_sessions(); }))
     return;
   status["sessions"] = {{"oldest_unsettled_ms", 0}, {"lacking", ""}};
   if (const auto* bucket = s.unsettled ? ring.find_bucket(s.unsettled->vnode.bucket) : nullptr) {

@@ -24,8 +24,7 @@ bool due_pruner::step(const answer_fn& answer) {
   }
   commit_.write_now(answer);
   auto is_urgent = [](const held_vnode* x) { return x->pruning.is_urgent(); };
-  return work >= work_max() &&
-         (4 * (pruned_ - pruned_before) >= work || std::any_of(waiting.begin(), waiting.end(), is_urgent));
+  return work >= work_max() && (4 * (pruned_ - pruned_before) >= work || any_of(waiting, is_urgent));
 }
 
 size_t due_pruner::prune(held_vnode& at, size_t work_max) {

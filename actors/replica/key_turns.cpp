@@ -129,9 +129,9 @@ void key_turns::end_job(bucket_id bucket) {
 void key_turns::finish_if(const std::function<bool(vnode_id)>& is_affected, const answer_fn& answer) {
   auto has_affected = [&](const auto& at) {
     const auto& jobs = at.second.jobs;
-    return std::any_of(jobs.begin(), jobs.end(), [&](const auto& x) { return is_affected(x.second.vnode); });
+    return any_of(jobs, [&](const auto& x) { return is_affected(x.second.vnode); });
   };
-  if (std::any_of(lines_.begin(), lines_.end(), has_affected))
+  if (any_of(lines_, has_affected))
     while (!empty())
       go_on(answer);
 }

@@ -284,9 +284,8 @@ void refill::abandon_fill(vnode_id vnode, const answer_fn& answer) {
 /// a shard take turns, and one that has not fitted is not tried again before it can get further.
 bool refill::has_room_for(const held_vnode& at, const fill_page& page) {
   const auto& disks = env_->shared->disks;
-  auto is_taken = std::all_of(page.keys.begin(), page.keys.end(), [&](const auto& k) {
-    return disks.takes_copy(k.object.size()) || !protocol::adds_value(k.object);
-  });
+  auto is_taken = all_of(
+      page.keys, [&](const auto& k) { return disks.takes_copy(k.object.size()) || !protocol::adds_value(k.object); });
   if (at.lost.empty())
     return is_taken;
   auto& size = repairs_[at.id];
@@ -299,7 +298,7 @@ bool refill::has_room_for(const held_vnode& at, const fill_page& page) {
   auto disk = disks.own_state();
   auto needed = std::max(size.copied_bytes, size.refused_bytes);
   auto fits = 3 * needed + disk.reserve / 8 <= disk.room + stored;
-  auto has_turn = std::none_of(repairs_.begin(), repairs_.end(), [&](const auto& x) {
+  auto has_turn = none_of(repairs_, [&](const auto& x) {
     const auto* other = vnodes_.find(x.first).value_or(nullptr);
     return other != nullptr && other != &at && other->copying && x.second.copied_bytes > 0;
   });

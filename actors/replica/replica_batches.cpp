@@ -145,8 +145,7 @@ void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batc
     return;
   if (batch.epoch > st.work->epoch())
     return wait_for_ring(self, from, std::move(batch));
-  if (self->is_on_lane() &&
-      std::any_of(batch.ops.begin(), batch.ops.end(), [&st](const auto& op) { return st.work->may_take_long(op); }))
+  if (self->is_on_lane() && any_of(batch.ops, [&st](const auto& op) { return st.work->may_take_long(op); }))
     return st.jobs.run<needs::off_lane>(taking_again(self, from, std::move(batch)));
   auto overtakes = protocol::planted(protocol::bug::cold_write_overtaken) && self->is_away();
   if (!take(self, from, batch, overtakes || !st.jobs.has_waiting_writes()))

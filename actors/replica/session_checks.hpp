@@ -13,7 +13,7 @@ namespace crema {
 inline bool has_summarized_writes(const node_env& env, const protocol::own_copy& copy, const protocol::past& excerpt,
                                   timestamp stored_time = 0) {
   auto reports = env.shared->settled.reports();
-  return std::all_of(excerpt.summaries().begin(), excerpt.summaries().end(), [&](const protocol::write_summary& x) {
+  return all_of(excerpt.summaries(), [&](const protocol::write_summary& x) {
     return x.time <= stored_time || reports->has_writes(copy, x);
   });
 }

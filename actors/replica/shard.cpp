@@ -177,7 +177,7 @@ bool shard::read_ahead(const std::vector<const replica_op*>& writes) {
 }
 
 bool shard::upkeep_reads_keys() {
-  return std::any_of(vnodes_.all().begin(), vnodes_.all().end(), [](const auto& x) {
+  return any_of(vnodes_.all(), [](const auto& x) {
     const auto& at = x.second;
     return at.has_due_entries || at.pasts_due > 0 || (at.may_have_garbage && at.node.rule() == conflict_rule::crdt);
   });
@@ -311,10 +311,7 @@ result<uint64_t> shard::count_keys(vnode_id id) {
       keys += protocol::convergent::visible_until(object, now_ms) ? 1 : 0;
     } else {
       auto x = protocol::decode_siblings(object);
-      keys += x && std::any_of(x->siblings.begin(), x->siblings.end(),
-                               [&](const auto& s) { return !protocol::expired(s.expires_at, now_ms); })
-                  ? 1
-                  : 0;
+      keys += x && any_of(x->siblings, [&](const auto& s) { return !protocol::expired(s.expires_at, now_ms); }) ? 1 : 0;
     }
     return true;
   });

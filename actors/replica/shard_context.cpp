@@ -40,7 +40,7 @@ bool shard_context::read_ahead(const std::vector<storage::store::key_ref>& keys)
   auto is_cold = [this](const auto& x) { return objects().begin_load(x.vnode, x.key).valid(); };
   if (!on_lane()) {
     objects().read_ahead(keys);
-  } else if (std::any_of(keys.begin(), keys.end(), is_cold)) {
+  } else if (any_of(keys, is_cold)) {
     leave_lane();
     return false;
   }

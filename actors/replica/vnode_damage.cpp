@@ -20,10 +20,10 @@ bool shows_write(std::string_view object, const dot& d) {
     return x->id == d;
   if (protocol::convergent::is_object(object)) {
     auto writes = protocol::convergent::writes_of(object);
-    return std::any_of(writes.begin(), writes.end(), [&d](auto& x) { return x.first == d; });
+    return any_of(writes, [&d](auto& x) { return x.first == d; });
   }
   auto x = protocol::view_siblings(object).value_or(protocol::siblings_view{});
-  return x.seen.contains(d) || std::any_of(x.siblings.begin(), x.siblings.end(), [&d](auto& s) { return s.id == d; });
+  return x.seen.contains(d) || any_of(x.siblings, [&d](auto& s) { return s.id == d; });
 }
 
 } // namespace

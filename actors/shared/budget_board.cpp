@@ -147,7 +147,7 @@ void budget_board::hear_offers(node_id from, std::optional<std::string> offers, 
 }
 
 void budget_board::pass_on_offers() {
-  auto can_rank = std::all_of(heard_.begin(), heard_.end(), [](const auto& x) { return x.second.encoded.has_value(); });
+  auto can_rank = all_of(heard_, [](const auto& x) { return x.second.encoded.has_value(); });
   std::vector<protocol::peer_victims> by_pool(pools_.size(), {{}, false, can_rank});
   for (const auto& [peer, heard] : heard_) {
     auto encoded = heard.encoded.value_or("");

@@ -37,8 +37,7 @@ public:
     std::lock_guard lock{mutex_};
     peers_[peer] = level;
     peer_rooms_[peer].on_measured(room != 0 ? room : protocol::disk_room::unknown);
-    a_peer_is_full_ =
-        std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second >= disk_level::full; });
+    a_peer_is_full_ = any_of(peers_, [](const auto& x) { return x.second >= disk_level::full; });
   }
 
   std::set<node_id> exhausted_peers() const {
@@ -71,7 +70,7 @@ public:
   }
   bool claim(const std::set<node_id>& nodes, uint64_t bytes) const override {
     std::lock_guard lock{mutex_};
-    if (!std::all_of(nodes.begin(), nodes.end(), [&](node_id x) { return room_of(x).fits_beside_claims(bytes); }))
+    if (!all_of(nodes, [&](node_id x) { return room_of(x).fits_beside_claims(bytes); }))
       return false;
     for (auto node : nodes)
       room_of(node).claim(bytes);

@@ -78,7 +78,7 @@ result<void> archive::load_point(uint64_t number) {
   if (text && !*text) {
     CREMA_TRY(auto files, target_->list(folder_of(number)));
     // The manifest is the first file of a folder to be finished.
-    if (std::all_of(files.begin(), files.end(), is_unfinished) || contains(files, removal_mark)) {
+    if (all_of(files, is_unfinished) || contains(files, removal_mark)) {
       leftovers_.push_back(number);
       return {};
     }

@@ -114,8 +114,8 @@ bool backup_run::choose_buckets(const nlohmann::json& status) {
     }
   for (const auto& b : list_in(status, "buckets")) {
     auto name = text_in(b, "name");
-    if (o_.buckets.empty() || std::any_of(o_.buckets.begin(), o_.buckets.end(),
-                                          [&](const auto& given) { return nodes_.find_bucket(given)->name == name; }))
+    if (o_.buckets.empty() ||
+        any_of(o_.buckets, [&](const auto& given) { return nodes_.find_bucket(given)->name == name; }))
       choose_chain(empty_bucket_like(b, point_));
     else
       point_.left_out.push_back(std::move(name));

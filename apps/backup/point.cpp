@@ -127,7 +127,7 @@ uint64_t backup_point::bytes() const {
 }
 
 bool backup_point::is_partial() const {
-  return !gaps.empty() || std::any_of(buckets.begin(), buckets.end(), [](const auto& b) { return b.is_partial(); });
+  return !gaps.empty() || any_of(buckets, [](const auto& b) { return b.is_partial(); });
 }
 
 std::vector<std::string> marks_of(const backup_point& x, const std::string& bucket) {
@@ -169,7 +169,7 @@ std::string exceptions_of(const backup_point& x) {
   std::vector<std::string> all;
   if (auto lacking = lacking_nodes_of(x); !lacking.empty())
     all.push_back("the last writes of " + joined({lacking.begin(), lacking.end()}));
-  if (std::any_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return !b.covered.drift.empty(); }))
+  if (any_of(x.buckets, [](const auto& b) { return !b.covered.drift.empty(); }))
     all.emplace_back("values that moved");
   if (!x.users_missing.empty())
     all.emplace_back("users");

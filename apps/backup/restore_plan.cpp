@@ -176,8 +176,7 @@ private:
 
   /// Applications select such a number to find a bucket of the backup, so no other one may get it.
   bool is_in_backup(uint64_t db) const {
-    return std::any_of(point_.buckets.begin(), point_.buckets.end(),
-                       [db](const auto& b) { return number_in(b.settings, "db") == db; });
+    return any_of(point_.buckets, [db](const auto& b) { return number_in(b.settings, "db") == db; });
   }
 
   /// @returns the note for the operator.

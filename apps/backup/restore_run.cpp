@@ -45,8 +45,7 @@ const backup_point* newest_for(const archive& backups, const std::string& bucket
 /// @param bucket empty: all of the cluster.
 bool may_lack_keys(const backup_point& x, const std::string& bucket) {
   if (bucket.empty())
-    return !x.left_out.empty() ||
-           std::any_of(x.buckets.begin(), x.buckets.end(), [](const auto& b) { return b.may_lack_keys(); });
+    return !x.left_out.empty() || any_of(x.buckets, [](const auto& b) { return b.may_lack_keys(); });
   const auto* saved = x.find_bucket(bucket);
   return saved == nullptr || saved->may_lack_keys();
 }

@@ -13,7 +13,7 @@ namespace {
 /// To remove one takes as long as to remove some, because all data are written anew.
 bool has_many_more(const archive& backups, uint32_t count) {
   const auto& points = backups.points();
-  auto ended = std::count_if(points.begin(), points.end(), [](const auto& x) { return x.complete; });
+  auto ended = count_if(points, [](const auto& x) { return x.complete; });
   return static_cast<uint64_t>(ended) + backups.damaged().size() > uint64_t{count} + count / 4;
 }
 
@@ -32,7 +32,7 @@ result<const backup_point*> newest_intact(const archive& backups, damage_check& 
       return &*x;
     if (interrupted())
       return fail("interrupted");
-    if (std::all_of(damages.begin(), damages.end(), may_be_sound))
+    if (all_of(damages, may_be_sound))
       return fail(damages.front());
   }
   return nullptr;
@@ -145,8 +145,8 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   CREMA_TRY(auto is_alone, going.empty() ? result<bool>{true} : backups.target().exclude_readers());
   if (!is_alone)
     return pruning{{}, true};
-  if (!std::all_of(going.begin(), going.end(), [&](uint64_t number) { return backups.drop(number); }) ||
-      !std::all_of(detached.begin(), detached.end(), [&](const auto& x) { return backups.remove_unused(x); }))
+  if (!all_of(going, [&](uint64_t number) { return backups.drop(number); }) ||
+      !all_of(detached, [&](const auto& x) { return backups.remove_unused(x); }))
     return fail(backups.error());
   return done;
 }

@@ -141,7 +141,7 @@ int cluster_up(const cluster_options& options) {
   if (int code = wait_until_ready(options, *config, nodes); code != exit_ok)
     return code;
   auto runs = [&](const starting_node& node) { return find_running(options.dir, node.config->name).has_value(); };
-  if (nodes.empty() && std::none_of(started.begin(), started.end(), runs))
+  if (nodes.empty() && none_of(started, runs))
     return failed("none of the nodes that were started is a member of the cluster");
   if (nodes.empty() || !options.names.empty())
     return exit_ok;

@@ -149,8 +149,7 @@ private:
       return false;
     last_look_ = steady_clock::now();
     auto now = membership_now(config_);
-    return now && std::none_of(waiting_.begin(), waiting_.end(),
-                               [&](const starting_node& node) { return now->has(node.config->name); });
+    return now && none_of(waiting_, [&](const starting_node& node) { return now->has(node.config->name); });
   }
 
   /// Asked when all others are up: before, none may know the newest epoch.
@@ -168,7 +167,7 @@ private:
   }
 
   bool has_ended(const starting_node& node) const {
-    return std::any_of(ended_.begin(), ended_.end(), [&](const auto& e) { return e.node.config == node.config; });
+    return any_of(ended_, [&](const auto& e) { return e.node.config == node.config; });
   }
 
   int report(const ended_node& end) const {

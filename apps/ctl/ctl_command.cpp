@@ -166,7 +166,7 @@ int sync_point(const ctl_options& options) {
       unknown += fmt::format("{} cannot be asked, so its unreplicated writes are not covered: {}\n", m.name, error);
       members.pop_back();
     }
-  auto waits = [&] { return std::any_of(members.begin(), members.end(), is_syncing); };
+  auto waits = [&] { return any_of(members, is_syncing); };
   auto shown = begun;
   const auto* lost = await_sync_points(members, [&] {
     auto now = std::chrono::steady_clock::now();
@@ -222,7 +222,7 @@ void watch_repair(member_tasks& members, bool show) {
   constexpr std::chrono::milliseconds between{200};
   constexpr std::chrono::seconds between_lines{2};
   auto shown = std::chrono::steady_clock::now();
-  while (std::any_of(members.begin(), members.end(), is_repairing)) {
+  while (any_of(members, is_repairing)) {
     std::this_thread::sleep_for(between);
     for (auto& m : members)
       if (auto id = m.text("id"); is_repairing(m) && m.update({"KV.REPAIR", "STATUS"}) && m.text("id") != id)

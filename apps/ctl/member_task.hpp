@@ -56,7 +56,7 @@ inline bool is_syncing(const member_task& m) { return m.text("reached") != "true
 template <class GoesOn>
 const member_task* await_sync_points(member_tasks& members, GoesOn goes_on) {
   constexpr std::chrono::milliseconds between{200};
-  while (std::any_of(members.begin(), members.end(), is_syncing) && goes_on()) {
+  while (any_of(members, is_syncing) && goes_on()) {
     std::this_thread::sleep_for(between);
     for (auto& m : members)
       if (is_syncing(m) && !m.update({"KV.SYNCPOINT", m.text("id")}))

@@ -20,7 +20,7 @@ using nlohmann::json;
 /// Columns that only say something where members differ in them.
 void leave_out_equal_columns(json& members) {
   for (const char* name : {"zone", "weight", "epoch", "message_version", "release"}) {
-    auto same = std::all_of(members.begin(), members.end(), [&](const json& m) {
+    auto same = all_of(members, [&](const json& m) {
       return m.is_object() && m.value(name, json{}) == members.front().value(name, json{});
     });
     for (auto& m : members)

@@ -272,8 +272,7 @@ private:
     const auto& members = field_in(now_, "members");
     return field_in(now_, "job").is_object() &&
            (number_in(now_["job"], "id") == id_ ||
-            (settling_ && std::any_of(members.begin(), members.end(),
-                                      [](const auto& m) { return text_in(m, "state") == "leaving"; })));
+            (settling_ && any_of(members, [](const auto& m) { return text_in(m, "state") == "leaving"; })));
   }
 
   /// A node that is being restarted is waited for. @returns false, and says why, if it takes too long.

@@ -159,8 +159,7 @@ std::string format_plan(const json& plan) {
                           plan.contains("forced") ? ", without a majority" : "");
   add_list(text, "changes", texts_in(plan, "changes"));
   auto transfers = list_in(plan, "transfers");
-  auto bytes_known =
-      std::any_of(transfers.begin(), transfers.end(), [](const json& t) { return number_in(t, "bytes") > 0; });
+  auto bytes_known = any_of(transfers, [](const json& t) { return number_in(t, "bytes") > 0; });
   std::vector<row> moves{{"from", "to", "partitions"}};
   if (bytes_known)
     moves.back().emplace_back("bytes");

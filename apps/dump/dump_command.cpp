@@ -69,7 +69,7 @@ public:
     else
       text_.emplace(out_, o_.format == "json" ? text_output::format::json : text_output::format::resp,
                     !o_.cursor.empty());
-    auto whole = std::all_of(buckets_.begin(), buckets_.end(), [this](const auto& b) { return dump_bucket(b); });
+    auto whole = all_of(buckets_, [this](const auto& b) { return dump_bucket(b); });
     if (whole) {
       write_marks();
       rdb_ ? rdb_->finish() : text_->finish();

@@ -74,17 +74,15 @@ std::vector<std::string_view> lines_in(std::string_view text) {
 bool may_be_loadable(std::string_view line) {
   auto word = line.substr(0, line.find_first_of(" \t"));
   auto names = {"set"sv, "setex"sv, "psetex"sv, "select"sv, "del"sv};
-  return line.front() == '{' ||
-         std::any_of(names.begin(), names.end(), [word](std::string_view name) { return iequals(word, name); });
+  return line.front() == '{' || any_of(names, [word](std::string_view name) { return iequals(word, name); });
 }
 
 std::optional<other_format> table_format(const std::vector<std::string_view>& lines) {
   auto first_word = lines.front().substr(0, lines.front().find(' '));
-  if (std::any_of(lines.begin(), lines.end(), may_be_loadable) || gateway::resp::find_command(first_word) != nullptr)
+  if (any_of(lines, may_be_loadable) || gateway::resp::find_command(first_word) != nullptr)
     return std::nullopt;
   auto lines_with = [&lines](char separator) {
-    return std::count_if(lines.begin(), lines.end(),
-                         [separator](std::string_view x) { return x.find(separator) != std::string_view::npos; });
+    return count_if(lines, [separator](std::string_view x) { return x.find(separator) != std::string_view::npos; });
   };
   auto commas = lines_with(','), semicolons = lines_with(';'), tabs = lines_with('\t');
   if (commas + semicolons + tabs == 0)

@@ -153,8 +153,7 @@ private:
   result<void> check_whole_file() {
     const auto* chosen = nodes_.find_bucket(o_.bucket);
     auto is_strong = [](const bucket_facts& b) { return b.strong; };
-    auto all_strong =
-        chosen != nullptr ? chosen->strong : std::all_of(nodes_.buckets().begin(), nodes_.buckets().end(), is_strong);
+    auto all_strong = chosen != nullptr ? chosen->strong : all_of(nodes_.buckets(), is_strong);
     auto checks_room = room_.may_lack_room(chosen != nullptr ? chosen->name : "", in_.size());
     if (!in_.is_file() || (all_strong && in_.begins_with_json() && !checks_room))
       return {};
@@ -211,8 +210,8 @@ private:
   void remember_skipped(const record& x) {
     auto is_live = [now = ms_since_1970()](const auto& v) { return !expired(v.expires_at, now); };
     const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
-    if (bucket != nullptr && (x.part ? x.part->last && !x.part->cancelled && is_live(*x.part)
-                                     : std::any_of(x.values.begin(), x.values.end(), is_live)))
+    if (bucket != nullptr &&
+        (x.part ? x.part->last && !x.part->cancelled && is_live(*x.part) : any_of(x.values, is_live)))
       written_.add(bucket->name, x.key);
   }
 

@@ -147,7 +147,7 @@ result<void> rdb_output::write_part(const std::string& key, const collection_par
   for (const auto& words : part.commands) {
     if (!encode_exported(words, deadlines, *collection_))
       return fail("the export of key " + config::quoted(key) + " cannot be read: the node is of another release");
-    if (words[0] == "xadd" && !std::all_of(words.begin(), words.end(), commands::rdb::listpack_writer::is_portable))
+    if (words[0] == "xadd" && !all_of(words, commands::rdb::listpack_writer::is_portable))
       unportable_key_ = key;
   }
   if (!part.last && collection_->body.size() > memory_bytes_max) {

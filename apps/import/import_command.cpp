@@ -77,8 +77,7 @@ result<void> run_import(const import_options& options, const std::optional<redis
 int check_and_run(import_options options) {
   if (options.source.empty() && !options.finish)
     return misused("import needs a SOURCE: a file, a directory or a redis:// URL");
-  if (!options.shards.empty() &&
-      (is_url(options.source) || std::any_of(options.shards.begin(), options.shards.end(), is_url)))
+  if (!options.shards.empty() && (is_url(options.source) || any_of(options.shards, is_url)))
     return misused("only files can be imported together; one node of a Redis Cluster stands for all its shards");
   if (auto db = db_of_url_or("0"); options.bucket.empty() && db != "0")
     options.bucket = db;

@@ -75,10 +75,8 @@ void key_probes::add_members(const std::string& key, command_words&& command) {
   }
   if (name == "sadd") {
     command.insert(command.begin(), {"SMISMEMBER", key});
-    probes_.push_back({std::move(command), "a member is missing in crema", [](const resp_reply& x) {
-                         return std::all_of(x.elements.begin(), x.elements.end(),
-                                            [](auto& y) { return y.integer == 1; });
-                       }});
+    probes_.push_back({std::move(command), "a member is missing in crema",
+                       [](const resp_reply& x) { return all_of(x.elements, [](auto& y) { return y.integer == 1; }); }});
     return;
   }
   command_words question{"ZMSCORE", key}, values;
@@ -147,7 +145,7 @@ void key_probes::add_stream_record(const std::string& key, command_words&& comma
     probes_.push_back({{"XINFO", "GROUPS", key},
                        "a consumer group is missing in crema, or its last id differs",
                        [name = command[2], id = command[3]](const resp_reply& x) {
-                         return std::any_of(x.elements.begin(), x.elements.end(), [&](const auto& group) {
+                         return any_of(x.elements, [&](const auto& group) {
                            return reply_field(group, "name").text == name &&
                                   reply_field(group, "last-delivered-id").text == id;
                          });

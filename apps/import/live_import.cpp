@@ -55,7 +55,7 @@ private:
 
   template <class Predicate>
   bool all(Predicate holds) const {
-    return std::all_of(followers_.begin(), followers_.end(), holds);
+    return all_of(followers_, holds);
   }
 
   /// @returns false if there was nothing to do.

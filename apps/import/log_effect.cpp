@@ -378,7 +378,7 @@ std::string flaw_of_command(const command_words& command, const commands::data_c
     return "arguments that crema does not accept";
   if (weight_of(command) > command_weight_max || command.size() > 1'000'000)
     return "a command of more than 48 MiB or a million arguments";
-  if (std::any_of(command.begin(), command.end(), [](const auto& word) { return word.size() > value_bytes_max; }))
+  if (any_of(command, [](const auto& word) { return word.size() > value_bytes_max; }))
     return "a string or element of more than 16 MiB";
   std::string flaw;
   spec->for_each_key(command,

@@ -231,7 +231,7 @@ result<void> replayer::judge_deletions() {
              (x.integer > 0 && real_expiry(static_cast<uint64_t>(x.integer)) > latest);
     };
     for (size_t i = 0; i < times->size(); ++i)
-      if (const auto& x = (*times)[i]; was_alive(x) || std::any_of(x.elements.begin(), x.elements.end(), was_alive))
+      if (const auto& x = (*times)[i]; was_alive(x) || any_of(x.elements, was_alive))
         last_write_ = std::max(last_write_, deleted.second[i]);
   }
   return {};

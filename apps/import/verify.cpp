@@ -26,7 +26,7 @@ public:
 
   bool may_have(uint64_t db, const std::string& key) const {
     auto all = bits_of(db, key);
-    return std::all_of(all.begin(), all.end(), [this](auto bit) { return bits_[bit]; });
+    return all_of(all, [this](auto bit) { return bits_[bit]; });
   }
 
 private:
@@ -166,7 +166,7 @@ private:
   bool is_compared(const bucket_facts& bucket) const {
     if (options_.merge || options_.dbs.empty())
       return !options_.merge && (options_.bucket.empty() || target_.find_bucket(options_.bucket) == &bucket);
-    return std::any_of(options_.dbs.begin(), options_.dbs.end(), [&](const auto& x) {
+    return any_of(options_.dbs, [&](const auto& x) {
       return target_.find_bucket(options_.bucket_for(x.first).value_or("")) == &bucket;
     });
   }

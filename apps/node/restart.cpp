@@ -52,7 +52,7 @@ unexpected start_program_again() {
   std::ifstream command_line{"/proc/self/cmdline"};
   for (std::string word; std::getline(command_line, word, '\0');)
     words.push_back(word);
-  if (words.empty() || std::any_of(words.begin(), words.end(), names_inherited_file))
+  if (words.empty() || any_of(words, names_inherited_file))
     return give_up("its options cannot be read a second time");
   std::vector<char*> arguments(words.size() + 1, nullptr);
   std::transform(words.begin(), words.end(), arguments.begin(), [](std::string& word) { return word.data(); });

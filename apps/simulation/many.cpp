@@ -102,8 +102,7 @@ public:
 
 private:
   size_t running() const {
-    return static_cast<size_t>(
-        std::count_if(workers_.begin(), workers_.end(), [](const auto& w) { return w.fd >= 0; }));
+    return static_cast<size_t>(count_if(workers_, [](const auto& w) { return w.fd >= 0; }));
   }
 
   void start(worker& w) {

@@ -113,7 +113,7 @@ sim_time measured_cluster::run_command(size_t node, const std::vector<std::strin
 void measured_cluster::recover() {
   wait_for("all primaries are in place", [this] {
     const auto& ring = newest_ring();
-    return protocol::roles_complete(ring) && std::all_of(ring.roles.begin(), ring.roles.end(), [&](const auto& x) {
+    return protocol::roles_complete(ring) && all_of(ring.roles, [&](const auto& x) {
              return x.second.primary == ring.owners[x.first.partition].front();
            });
   });

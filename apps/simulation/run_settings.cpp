@@ -86,7 +86,7 @@ bool has_topology(const run_options& options) {
 bool mixes_versions(const run_options& o) {
   auto all = default_buckets(o.nodes);
   return o.seed % 3 == 1 && !o.sites &&
-         std::none_of(all.begin(), all.end(), [&o](const auto& b) { return !suits_all_versions(b) && is_named(o, b); });
+         none_of(all, [&o](const auto& b) { return !suits_all_versions(b) && is_named(o, b); });
 }
 
 namespace {

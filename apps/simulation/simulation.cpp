@@ -281,7 +281,7 @@ private:
   void serve_beside_slow_node() {
     auto nodes = members();
     auto is_old = [this](size_t n) { return world_.message_version(n) < first_with_slow_nodes; };
-    if (nodes.size() < 3 || std::any_of(nodes.begin(), nodes.end(), is_old) || !settling_.partitions_recover())
+    if (nodes.size() < 3 || any_of(nodes, is_old) || !settling_.partitions_recover())
       return;
     protocol::simulated_limits = {}; // Drawn deadlines can be shorter than a few tolerated round trips.
     auto dice = seeds_.split();
@@ -305,7 +305,7 @@ private:
 
   bool all_owners_are_in_sync() const {
     const auto& ring = world_.newest_ring();
-    return std::all_of(ring.roles.begin(), ring.roles.end(), [&ring](const auto& x) {
+    return all_of(ring.roles, [&ring](const auto& x) {
       const auto* bucket = ring.find_bucket(x.first.bucket);
       return bucket == nullptr || x.second.in_sync.size() >= ring.owners_of(x.first.partition, *bucket).size();
     });

@@ -111,8 +111,7 @@ result<resp_reply> bucket_scan::list(const std::string& cursor) {
     return fail(without_code(page->text));
   const auto& fields = page->elements;
   auto is_row = [](const resp_reply& x) { return x.elements.size() >= 5; };
-  if (fields.size() < (asks_all_owners_ ? 4 : 2) ||
-      (asks_all_owners_ && !std::all_of(fields[3].elements.begin(), fields[3].elements.end(), is_row)))
+  if (fields.size() < (asks_all_owners_ ? 4 : 2) || (asks_all_owners_ && !all_of(fields[3].elements, is_row)))
     return fail("the reply to SCAN cannot be read");
   if (asks_all_owners_ && is_worth_repeating(fields[3].elements)) {
     std::this_thread::sleep_for(std::chrono::milliseconds{250});
@@ -136,10 +135,9 @@ bool bucket_scan::is_worth_repeating(const std::vector<resp_reply>& rows) {
         until->second += std::min(wait_max, nodes_.patience());
     return now < until->second;
   };
-  return std::any_of(rows.begin(), rows.end(), [&](const resp_reply& row) {
+  return any_of(rows, [&](const resp_reply& row) {
     const auto& unread = row.elements[3].elements;
-    return has_coverage(row, protocol::write_coverage::majority) &&
-           std::any_of(unread.begin(), unread.end(), is_awaited);
+    return has_coverage(row, protocol::write_coverage::majority) && any_of(unread, is_awaited);
   });
 }
 

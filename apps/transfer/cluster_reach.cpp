@@ -20,8 +20,7 @@ bool is_up(const nlohmann::json& member) { return text_in(member, "state") == "u
 /// A node that has just started or returned counts members as down that are about to link.
 bool may_gain_by_waiting(const nlohmann::json& status) {
   const auto& buckets = list_in(status, "buckets");
-  return !members_down(status).empty() &&
-         std::any_of(buckets.begin(), buckets.end(), [](const auto& b) { return text_in(b, "mode") != "strong"; });
+  return !members_down(status).empty() && any_of(buckets, [](const auto& b) { return text_in(b, "mode") != "strong"; });
 }
 
 bool quorums_meet(const nlohmann::json& bucket, const nlohmann::json& status) {
@@ -102,7 +101,7 @@ bool wait_until_served(pipeline& nodes, const std::string& bucket) {
   for (auto end = std::chrono::steady_clock::now() + nodes.patience();; std::this_thread::sleep_for(between_polls)) {
     auto status = nodes.ask_status().value_or(nlohmann::json::object()); // The next request reports a failure.
     const auto& strong = list_in(status, "strong");
-    if (interrupted() || std::none_of(strong.begin(), strong.end(), is_stalled))
+    if (interrupted() || none_of(strong, is_stalled))
       return true;
     auto has_given_up = nodes.patience() <= patience_after_gap && !why_outdated(status).empty();
     if (has_given_up || std::chrono::steady_clock::now() > end)

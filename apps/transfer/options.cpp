@@ -42,7 +42,7 @@ std::string same_options(const transfer_options& options) {
                                           : scheme + to_string(node) + db;
   };
   auto list = joined(options.nodes, ",", text_of);
-  auto has_socket = std::any_of(options.nodes.begin(), options.nodes.end(), is_socket);
+  auto has_socket = any_of(options.nodes, is_socket);
   return list.empty() ? words : words + " --address " + (has_socket ? shell_word(list) : list);
 }
 

@@ -53,8 +53,7 @@ void plain_collection::store(keyspace& keys, const std::string& key, value_type 
   if (omitted > 0) {
     std::string placeholder;
     auto is_placeholder = [&placeholder](const plain_member& x) { return x.name == placeholder; };
-    while (std::binary_search(named.begin(), named.end(), placeholder) ||
-           std::any_of(members.begin(), members.end(), is_placeholder))
+    while (std::binary_search(named.begin(), named.end(), placeholder) || any_of(members, is_placeholder))
       placeholder += '?';
     add(placeholder, type == value_type::zset ? sorted_set::stored_score(0) : "");
   }

@@ -157,7 +157,7 @@ private:
     CREMA_TRY(auto unowned, encoding_ >= code::stream_5 ? in_.length() : uint64_t{0});
     for (auto i = unowned; i > 0; --i)
       CREMA_CHECK(take_delivery());
-    if (!std::all_of(deliveries_.begin(), deliveries_.end(), [](const delivery& x) { return x.is_taken != 0; }))
+    if (!all_of(deliveries_, [](const delivery& x) { return x.is_taken != 0; }))
       return in_.damaged("a pending entry has no consumer");
     if (unowned == 0)
       return {};

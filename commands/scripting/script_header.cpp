@@ -79,9 +79,8 @@ result<std::string> read_library_name(const std::string& code) {
 }
 
 bool is_function_name(std::string_view name) {
-  return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
-    return to_lower(c) != to_upper(c) || (c >= '0' && c <= '9') || c == '_';
-  });
+  return !name.empty() &&
+         all_of(name, [](char c) { return to_lower(c) != to_upper(c) || (c >= '0' && c <= '9') || c == '_'; });
 }
 
 } // namespace crema

@@ -84,7 +84,7 @@ reply script_keys::run(const arguments& args) {
 }
 
 bool script_keys::is_disabled(std::string_view command) const {
-  return std::any_of(denied_.begin(), denied_.end(), [command](std::string_view x) {
+  return any_of(denied_, [command](std::string_view x) {
     return !x.empty() && x.front() == commands::script_call::disabled_mark && iequals(command, x.substr(1));
   });
 }

@@ -1,4 +1,5 @@
 // string.find, match, gmatch and gsub of Lua 5.1, on a matcher that can be interrupted.
+#include "base/containers.hpp"
 #include "commands/scripting/script_libraries.hpp"
 #include "commands/scripting/script_pattern.hpp"
 
@@ -18,7 +19,7 @@ std::string_view checked_pattern(lua_State* lua, int index) {
   constexpr std::ptrdiff_t calls_max = 10'000;
   auto pattern = up_to_zero(checked_text(lua, index));
   auto is_call = [](char c) { return c == '?' || c == '*' || c == '+' || c == '-' || c == '(' || c == ')'; };
-  if (std::count_if(pattern.begin(), pattern.end(), is_call) > calls_max)
+  if (count_if(pattern, is_call) > calls_max)
     luaL_error(lua, "pattern too complex");
   return pattern;
 }

@@ -151,9 +151,8 @@ bool agreement::names_voters(const std::string& value) const {
     return false;
   std::set<node_id> nodes;
   auto voters = values_.voters_of(value);
-  return !voters.empty() && std::all_of(voters.begin(), voters.end(), [&](const voter& x) {
-    return x.directory != 0 && nodes.insert(x.node).second;
-  });
+  return !voters.empty() &&
+         all_of(voters, [&](const voter& x) { return x.directory != 0 && nodes.insert(x.node).second; });
 }
 
 bool agreement::valid(const std::string& value) const {

@@ -133,8 +133,7 @@ void agreement::back_off(monotonic now) {
 
 /// True if so many voters have refused to vote that the rest are no majority. The attempt then ends at once.
 bool agreement::hopeless() const {
-  auto cannot = std::count_if(attempt_->said.begin(), attempt_->said.end(),
-                              [](const auto& x) { return x.second >= vote_reply::not_voter; });
+  auto cannot = count_if(attempt_->said, [](const auto& x) { return x.second >= vote_reply::not_voter; });
   return voters_.size() - static_cast<size_t>(cannot) <= voters_.size() / 2;
 }
 

@@ -48,8 +48,7 @@ private:
   /// Rule E4 for an empty key. With a `seen`, it may only look empty: a remover knew writes that this owner lacks.
   bool leaves_only_old_periods(std::string_view stored) const {
     auto is_recent = [this](const period& p) { return p.born_ms >= given_.horizon_ms; };
-    if (given_.horizon_ms == 0 || given_.omits_items ||
-        std::any_of(expiries_.all().begin(), expiries_.all().end(), is_recent))
+    if (given_.horizon_ms == 0 || given_.omits_items || any_of(expiries_.all(), is_recent))
       return false;
     slot_reader in{stored};
     while (in.more() && in.slot().seen.empty() && (in.slot().live.empty() || in.slot().name.kind == slot_kind::expiry))

@@ -38,9 +38,7 @@ bool visit_object(std::string_view object, VisitSeen visit_seen, VisitSlot visit
     auto clock = decode_seen(checked = seen);
     return clock && visit_seen(*clock);
   };
-  auto have_dots = [](const auto& items) {
-    return std::all_of(items.begin(), items.end(), [](const auto& x) { return valid(x.id); });
-  };
+  auto have_dots = [](const auto& items) { return all_of(items, [](const auto& x) { return valid(x.id); }); };
   slot_reader in{object};
   const auto& head = in.head();
   if (head.what == form::intent || !accepts(head.seen) || !causes::decode(head.past) ||
@@ -164,8 +162,7 @@ std::optional<object_facts> examine(std::string_view object) {
 bool is_delta_of(std::string_view delta, const dot& id) {
   auto is_own_run = [&id](const run& x) { return !x.is_live() || x.last_write() == id; };
   auto is_own_slot = [&](const encoded_slot& /*slot*/, const slot_content& x) {
-    return (x.cells.empty() || (x.cells.size() == 1 && x.cells.front().id == id)) &&
-           std::all_of(x.runs.begin(), x.runs.end(), is_own_run);
+    return (x.cells.empty() || (x.cells.size() == 1 && x.cells.front().id == id)) && all_of(x.runs, is_own_run);
   };
   auto spares_write = [&id](const dot_clock& seen) { return !seen.contains(id); };
   return has_form(delta, form::object) && !uses_periods(delta) && visit_object(delta, spares_write, is_own_slot);

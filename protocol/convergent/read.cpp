@@ -66,7 +66,7 @@ private:
   void add_registers(const slot_content& content) {
     commands::hyperloglog_sketch all, selected;
     auto merges = [&all](const cell& x) { return all.merge(x.value).has_value(); };
-    if (!selected.merge(wanted_.registers) || !std::all_of(content.cells.begin(), content.cells.end(), merges)) {
+    if (!selected.merge(wanted_.registers) || !all_of(content.cells, merges)) {
       omitted_bytes_ = 0; // The command reports the error, from the whole object.
       return;
     }

@@ -111,7 +111,7 @@ struct slot_content {
   /// For the slot of an intent.
   bool has_increment() const { return !runs.empty() && runs.front().id.counter == 0; }
   bool has_live_run() const {
-    return std::any_of(runs.begin(), runs.end(), [](const run& x) { return x.is_live(); });
+    return any_of(runs, [](const run& x) { return x.is_live(); });
   }
   /// Asks `keeps` once for each cell and live run, and drops all other runs. @returns false if nothing is left.
   template <class Predicate>

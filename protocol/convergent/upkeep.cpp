@@ -72,7 +72,7 @@ std::optional<std::string> without_collected(std::string_view object, std::strin
       beside.decode(kept);
     auto is_collected = [&](const run& x) {
       return x.is_live() && other_clock.contains(x.last_write()) &&
-             std::none_of(kept.runs.begin(), kept.runs.end(), [&x](const run& y) { return y.id == x.id; });
+             none_of(kept.runs, [&x](const run& y) { return y.id == x.id; });
     };
     erase_if(content.runs, is_collected);
     out.add(slot.name, content, slot.seen);

@@ -56,7 +56,7 @@ bool add_omitted(key_view& view, visible_types& types) {
   if (view.is_complete())
     return true;
   type.totals.add(omitted.totals);
-  return std::count_if(types.begin(), types.end(), [](const visible_type& x) { return x.totals.count > 0; }) == 1;
+  return count_if(types, [](const visible_type& x) { return x.totals.count > 0; }) == 1;
 }
 
 } // namespace
@@ -80,8 +80,7 @@ std::optional<std::string> computed_value(slot_kind kind, const slot_content& co
 }
 
 bool has_only_sketches(const slot_content& content) {
-  return content.runs.empty() &&
-         std::all_of(content.cells.begin(), content.cells.end(), [](const cell& x) { return x.is_sketch; });
+  return content.runs.empty() && all_of(content.cells, [](const cell& x) { return x.is_sketch; });
 }
 
 const cell& shown_cell(const slot_content& content) {

@@ -207,7 +207,7 @@ void dot_clock::join(const dot_clock& other) {
 }
 
 bool dot_clock::covers(const dot_clock& other) const {
-  return std::all_of(other.entries_.begin(), other.entries_.end(), [&](const entry& theirs) {
+  return all_of(other.entries_, [&](const entry& theirs) {
     const auto* mine = find(theirs.replica);
     return mine != nullptr && mine->covers(theirs);
   });
@@ -259,7 +259,7 @@ uint64_t dot_clock::highest(replica_id replica) const {
 std::vector<dot_range> dot_clock::ranges() const { return missing_from({}); }
 
 bool dot_clock::has_gaps() const {
-  return std::any_of(entries_.begin(), entries_.end(), [](const entry& e) { return !e.intervals.empty(); });
+  return any_of(entries_, [](const entry& e) { return !e.intervals.empty(); });
 }
 
 dot_clock dot_clock::gaps() const {

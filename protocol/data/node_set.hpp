@@ -22,7 +22,7 @@ public:
   }
   bool contains(node_id node) const { return (byte(to_index(node) / 8) >> to_index(node) % 8 & 1) != 0; }
   size_t count_in(const std::vector<node_id>& nodes) const {
-    return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [this](node_id x) { return contains(x); }));
+    return static_cast<size_t>(count_if(nodes, [this](node_id x) { return contains(x); }));
   }
   bool intersects(const node_set& other) const {
     for (size_t i = 0; i < bits_.size(); ++i)

@@ -179,8 +179,7 @@ bool is_covered(std::string_view object, const dot_clock& clock) {
   if (convergent::is_object(object))
     return clock.covers(convergent::causes_of(object).needed_before());
   auto x = view_siblings(object);
-  return !x || std::all_of(x->siblings.begin(), x->siblings.end(),
-                           [&clock](const sibling_view& s) { return clock.contains(s.id); });
+  return !x || all_of(x->siblings, [&clock](const sibling_view& s) { return clock.contains(s.id); });
 }
 
 uint64_t digest_lww(const std::optional<lww_view>& x) {

@@ -171,8 +171,7 @@ std::optional<std::string> vnode::page_operand(const key_page& page, const dot_c
     return clock_.contains(x->id) ? std::string{} : page.object;
   }
   auto x = decode_siblings(page.object);
-  if (!x || !x->seen.covers(arriving) ||
-      !std::all_of(x->siblings.begin(), x->siblings.end(), [&](const sibling& s) { return accounted_for(s.id); }))
+  if (!x || !x->seen.covers(arriving) || !all_of(x->siblings, [&](const sibling& s) { return accounted_for(s.id); }))
     return std::nullopt;
   return encode_siblings(without_known(std::move(*x), clock_));
 }
@@ -298,10 +297,9 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   result.expired = had_values && x->siblings.empty();
   // The due entry stays while a sibling or the past still needs it, and while an object without siblings has dots in
   // `seen` that the clock lacks.
-  result.settled = result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&
-                                    std::none_of(x->siblings.begin(), x->siblings.end(), [due](const sibling& s) {
-                                      return due_at(s.time, s.expires_at) == due;
-                                    }));
+  result.settled =
+      result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&
+                       none_of(x->siblings, [due](const sibling& s) { return due_at(s.time, s.expires_at) == due; }));
   if (!result.erase) {
     auto bytes = encode_siblings(*x);
     if (bytes != stored)

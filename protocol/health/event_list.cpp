@@ -1,5 +1,7 @@
 #include "protocol/health/event_list.hpp"
 
+#include "base/containers.hpp"
+
 #include <algorithm>
 
 namespace crema::protocol {
@@ -16,12 +18,11 @@ event printable(event x) {
 
 bool event_list::add(event x) {
   x = printable(std::move(x));
-  if (std::any_of(events_.begin(), events_.end(),
-                  [&x](const event& y) { return y.time_us == x.time_us && y.node == x.node; }))
+  if (any_of(events_, [&x](const event& y) { return y.time_us == x.time_us && y.node == x.node; }))
     return false;
   // Room is made first, so that events from a clock that ran ahead cannot keep new ones out.
   auto make_room = [this](size_t limit, auto is_alike) {
-    if (static_cast<size_t>(std::count_if(events_.begin(), events_.end(), is_alike)) >= limit)
+    if (static_cast<size_t>(count_if(events_, is_alike)) >= limit)
       events_.erase(std::find_if(events_.begin(), events_.end(), is_alike));
   };
   make_room(repetitions_max, [&x](const event& y) { return y.kind == x.kind && y.text == x.text && y.user == x.user; });

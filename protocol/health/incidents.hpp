@@ -2,6 +2,8 @@
 // not there to be asked.
 #pragma once
 
+#include "base/containers.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -27,7 +29,7 @@ struct incidents {
 
 /// Counts the times that are less than `window` away from now, on either side, because a clock may have been set back.
 inline uint32_t count_recent(const std::vector<uint64_t>& times_ms, uint64_t now_ms, std::chrono::milliseconds window) {
-  return static_cast<uint32_t>(std::count_if(times_ms.begin(), times_ms.end(), [&](uint64_t x) {
+  return static_cast<uint32_t>(count_if(times_ms, [&](uint64_t x) {
     return std::max(x, now_ms) - std::min(x, now_ms) < static_cast<uint64_t>(window.count());
   }));
 }

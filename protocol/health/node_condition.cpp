@@ -42,7 +42,7 @@ std::set<node_id> able_in(const ring& ring, const bucket& bucket, const node_fac
       const auto& in_sync = x.second.in_sync;
       return x.first.bucket == bucket.id && std::count(in_sync.begin(), in_sync.end(), node) > 0;
     };
-    if (std::none_of(ring.roles.begin(), ring.roles.end(), is_in_sync))
+    if (none_of(ring.roles, is_in_sync))
       able.erase(node);
   }
   return able;
@@ -52,14 +52,13 @@ node_standing standing_among(const ring& ring, const std::set<node_id>& up) {
   if (cure_of_minority(ring, is_one_of(up)).empty())
     return node_standing::majority;
   auto is_served = [&](const bucket& x) { return serves_bucket(ring, x, up); };
-  return std::all_of(ring.buckets.begin(), ring.buckets.end(), is_served) ? node_standing::minority
-                                                                          : node_standing::cut_off;
+  return all_of(ring.buckets, is_served) ? node_standing::minority : node_standing::cut_off;
 }
 
 /// A vacated member that is back votes again at once. A node whose disk hangs cannot store the epoch that says so.
 bool serve_by_themselves(const ring& ring, const node_facts& facts, const std::set<node_id>& peers) {
   auto is_back = [&peers](const member& m) { return m.state == member_state::vacated && peers.count(m.id) > 0; };
-  if (facts.fault.why.empty() || std::none_of(ring.members.begin(), ring.members.end(), is_back))
+  if (facts.fault.why.empty() || none_of(ring.members, is_back))
     return standing_among(ring, peers) != node_standing::cut_off;
   auto later = ring;
   for (auto& m : later.members)
@@ -70,11 +69,11 @@ bool serve_by_themselves(const ring& ring, const node_facts& facts, const std::s
 /// True if this node lacks a local quorum, and a peer that could be Sentinel's master lacks none.
 bool another_zone_serves_better(const ring& ring, const node_facts& facts) {
   auto has_local_quorums = [&](node_id node) {
-    return std::all_of(ring.buckets.begin(), ring.buckets.end(), [&](const bucket& b) {
+    return all_of(ring.buckets, [&](const bucket& b) {
       return !(b.zones.local_r || b.zones.local_w) || serves_bucket(ring, b, facts.up, node);
     });
   };
-  return !has_local_quorums(facts.self) && std::any_of(ring.members.begin(), ring.members.end(), [&](const member& m) {
+  return !has_local_quorums(facts.self) && any_of(ring.members, [&](const member& m) {
     return m.votes() && facts.up.count(m.id) > 0 && facts.drained.count(m.id) == 0 && facts.fault_of(m.id).empty() &&
            has_local_quorums(m.id);
   });
@@ -116,7 +115,7 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
 /// A replica that has lost keys of a partition stays in sync only if it is the last one. Members do not tell which of
 /// their partitions lack keys, so this may also name one that is served.
 bool depends_on_damaged_nodes(const ring& ring, const bucket& bucket, const node_facts& facts) {
-  return !facts.damaged.empty() && std::any_of(ring.roles.begin(), ring.roles.end(), [&](const auto& x) {
+  return !facts.damaged.empty() && any_of(ring.roles, [&](const auto& x) {
     return x.first.bucket == bucket.id && x.second.in_sync.size() == 1 && facts.damaged.count(x.second.primary) > 0;
   });
 }
@@ -219,7 +218,7 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
       holders.assign(roles->second.in_sync.begin(), roles->second.in_sync.end());
     if (auto lacking = incomplete.find({bucket.id, partition}); lacking != incomplete.end())
       erase_if(holders, is_one_of(lacking->second));
-    auto live = std::min(wanted, static_cast<size_t>(std::count_if(holders.begin(), holders.end(), is_one_of(able))));
+    auto live = std::min(wanted, static_cast<size_t>(count_if(holders, is_one_of(able))));
     if (wanted - live >= worst.wanted - worst.live)
       worst = {live, wanted};
   }

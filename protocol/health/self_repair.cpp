@@ -55,7 +55,7 @@ public:
     if (b.has_primaries())
       return lack_of_in_sync_replica({b.id, partition});
     auto is_source = [&](node_id node) { return vouches_for(node, {b.id, partition}); };
-    return std::any_of(others.begin(), others.end(), is_source) ? "" : " has no complete replica" + waiting_for(others);
+    return any_of(others, is_source) ? "" : " has no complete replica" + waiting_for(others);
   }
 
   bool may_hold(const bucket& b, partition_id partition) const {
@@ -68,8 +68,7 @@ public:
     if (roles == ring_.roles.end())
       return 0;
     const auto& in_sync = roles->second.in_sync;
-    return static_cast<size_t>(
-        std::count_if(in_sync.begin(), in_sync.end(), [&](node_id x) { return vouches_for(x, vnode); }));
+    return static_cast<size_t>(count_if(in_sync, [&](node_id x) { return vouches_for(x, vnode); }));
   }
 
 private:

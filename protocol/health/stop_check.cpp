@@ -15,9 +15,9 @@ std::string catching_up_in(const member& m, const bucket& b) { return m.name + "
 
 /// A vacated member counts while it shares a partition with others, because their quorums then count on it.
 bool is_counted_on(const ring& ring, const member& m) {
-  return !m.is_vacated() || std::any_of(ring.buckets.begin(), ring.buckets.end(), [&](const bucket& b) {
+  return !m.is_vacated() || any_of(ring.buckets, [&](const bucket& b) {
     auto used = partitions_in_use(ring, b);
-    return b.n > 1 && std::any_of(used.begin(), used.end(), [&](partition_id p) { return ring.owns(m.id, p, b); });
+    return b.n > 1 && any_of(used, [&](partition_id p) { return ring.owns(m.id, p, b); });
   });
 }
 
@@ -99,8 +99,8 @@ std::string replica_obstacle_to_stop(const ring& ring, const node_facts& facts, 
 /// Coordinators leave out the owners whose disks are full. If all are, a stop takes no writes away.
 std::string space_obstacle_to_stop(const ring& ring, const node_facts& facts, const node_condition& condition,
                                    const disk_view& disks) {
-  auto some_have_room = std::any_of(ring.members.begin(), ring.members.end(),
-                                    [&](const member& m) { return !disks.is_full(m.id) && is_counted_on(ring, m); });
+  auto some_have_room =
+      any_of(ring.members, [&](const member& m) { return !disks.is_full(m.id) && is_counted_on(ring, m); });
   for (const auto& m : ring.members)
     if (some_have_room && disks.is_full(m.id) && is_counted_on(ring, m))
       return m.name + " takes no writes, because its disk is full";
@@ -111,8 +111,7 @@ std::string space_obstacle_to_stop(const ring& ring, const node_facts& facts, co
 }
 
 std::string warning_of_stop(const ring& ring) {
-  auto members =
-      std::count_if(ring.members.begin(), ring.members.end(), [](const member& m) { return !m.is_vacated(); });
+  auto members = count_if(ring.members, [](const member& m) { return !m.is_vacated(); });
   std::vector<std::string> names;
   for (const auto& b : ring.buckets)
     if (needs_all_copies(ring, b) || (b.has_primaries() && members < 3))

@@ -31,7 +31,7 @@ void master_choice::lose(node_id peer) {
 
 bool master_choice::depose() {
   auto follows = [this](const auto& peer) { return peer.second.ticket > master_; };
-  if (master_ == 0 || (own_.ticket <= master_ && std::none_of(peers_.begin(), peers_.end(), follows)))
+  if (master_ == 0 || (own_.ticket <= master_ && none_of(peers_, follows)))
     return false;
   own_.floor = master_ + 1;
   update();

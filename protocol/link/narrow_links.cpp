@@ -66,7 +66,7 @@ std::map<node_id, size_t> narrow_links::on_tick(const std::set<node_id>& voters,
   probe wider{rate / 10 + 1, std::chrono::milliseconds{50}};
   auto has_backlog = [this](node_id x) { return backlogs_.count(x) > 0 && backlogs_.at(x).rate <= rate_max; };
   auto is_wider = [&](node_id x) { return !has_backlog(x) && links_[x].echo.meets(wider); };
-  if (static_cast<size_t>(std::count_if(voters.begin(), voters.end(), is_wider)) >= std::max<size_t>(needed, 1))
+  if (static_cast<size_t>(count_if(voters, is_wider)) >= std::max<size_t>(needed, 1))
     beaten_ = rate;
   auto seeks_wide = rate == 0 && all_may_be_narrow();
   std::multimap<monotonic, std::pair<node_id, size_t>> due;
@@ -96,7 +96,7 @@ std::optional<uint64_t> narrow_links::narrow_rate(node_id node) const {
 }
 
 bool narrow_links::all_may_be_narrow() const {
-  return beaten_ == 0 && std::none_of(links_.begin(), links_.end(), [](const auto& x) { return x.second.is_wide; });
+  return beaten_ == 0 && none_of(links_, [](const auto& x) { return x.second.is_wide; });
 }
 
 } // namespace crema::protocol

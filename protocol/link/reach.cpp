@@ -11,7 +11,7 @@ namespace {
 
 template <class Nodes>
 size_t count_up(const Nodes& nodes, const std::set<node_id>& up) {
-  return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [&up](node_id x) { return up.count(x) > 0; }));
+  return static_cast<size_t>(count_if(nodes, [&up](node_id x) { return up.count(x) > 0; }));
 }
 
 bool primary_serves(const ring& ring, vnode_id vnode, const std::set<node_id>& up, bool has_majority) {
@@ -28,8 +28,7 @@ bool primary_serves(const ring& ring, vnode_id vnode, const std::set<node_id>& u
 /// Of a strong bucket: how many of its partitions take writes.
 size_t count_served(const ring& ring, const std::vector<vnode_id>& vnodes, const std::set<node_id>& up) {
   auto has_majority = cure_of_minority(ring, [&up](node_id x) { return up.count(x) > 0; }).empty();
-  return static_cast<size_t>(std::count_if(vnodes.begin(), vnodes.end(),
-                                           [&](vnode_id x) { return primary_serves(ring, x, up, has_majority); }));
+  return static_cast<size_t>(count_if(vnodes, [&](vnode_id x) { return primary_serves(ring, x, up, has_majority); }));
 }
 
 struct local_reach {

@@ -22,7 +22,7 @@ struct sentinel_usage {
   /// Events separate their fields by spaces, so a name cannot have one.
   static bool is_name(std::string_view x) {
     auto is_visible = [](unsigned char c) { return c > ' '; };
-    return !x.empty() && x.size() <= name_bytes_max && std::all_of(x.begin(), x.end(), is_visible);
+    return !x.empty() && x.size() <= name_bytes_max && all_of(x, is_visible);
   }
 
   static bool has(const std::vector<std::string>& list, std::string_view x) { return contains(list, x); }

@@ -182,7 +182,7 @@ std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool m
   auto majority = majority_delay(now);
   // A verdict that stands needs less, so that one late heartbeat of a third node does not end it.
   auto has_majority_without = [&](lateness peer::*kind) {
-    return peers_needed() <= static_cast<size_t>(std::count_if(peers_.begin(), peers_.end(), [&](const auto& x) {
+    return peers_needed() <= static_cast<size_t>(count_if(peers_, [&](const auto& x) {
              return voters_.count(x.first) > 0 && is_heard(x.second, now) && !(x.second.*kind).persists();
            }));
   };

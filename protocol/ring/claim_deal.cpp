@@ -81,7 +81,7 @@ bool claim_deal::can_add(uint32_t m) const {
       if (!same_zone(with_m[j]) ||
           std::find_if(with_m.begin(), with_m.end(), same_place) != with_m.begin() + static_cast<std::ptrdiff_t>(j))
         continue;
-      auto here = static_cast<uint32_t>(std::count_if(with_m.begin(), with_m.end(), same_place));
+      auto here = static_cast<uint32_t>(count_if(with_m, same_place));
       beyond += here > spread_.hosts[h].low ? here - spread_.hosts[h].low : 0;
     }
     if (beyond > spread_.zones[z].high)
@@ -240,8 +240,7 @@ bool claim_deal::search(uint32_t p, bool heed_hosts, bool heed_zones, std::vecto
   std::vector<uint32_t> order;
   for_candidates(p, [&](uint32_t m) {
     auto used = [&](const std::vector<uint32_t>& group) {
-      return static_cast<uint32_t>(
-          std::count_if(found.begin(), found.end(), [&](uint32_t x) { return group[x] == group[m]; }));
+      return static_cast<uint32_t>(count_if(found, [&](uint32_t x) { return group[x] == group[m]; }));
     };
     if (!contains(found, m) && (!heed_hosts || used(spread_.host_of) < spread_.hosts[spread_.host_of[m]].high) &&
         (!heed_zones || used(spread_.zone_of) < spread_.zones[spread_.zone_of[m]].high))

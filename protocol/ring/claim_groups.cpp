@@ -159,8 +159,7 @@ ring_table claim_groups(const ring_table& old, const std::vector<member>& member
   std::vector<std::vector<int64_t>> costs(partitions);
   for (uint32_t p = 0; p < partitions; ++p)
     for (const auto& inside : nodes)
-      costs[p].push_back(
-          std::count_if(inside.begin(), inside.end(), [&](const member& m) { return !contains(before[p], m.id); }));
+      costs[p].push_back(count_if(inside, [&](const member& m) { return !contains(before[p], m.id); }));
   auto group_of = group_deal(std::move(costs), group_quotas(members, sorted, partitions)).run();
 
   ring_table table(partitions);

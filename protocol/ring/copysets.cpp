@@ -74,8 +74,8 @@ bool lacks_copysets(const ring& now) {
   auto width = now.owners.front().size();
   auto rows = rows_of_shards(now, now.owners);
   return now.members.size() >= 2 * width && !now.job && now.groups.empty() && now.partitions() <= partitions_max &&
-         std::all_of(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }) &&
-         !rows.empty() && has_fewer_peers(claim_copysets(rows, now.members, static_cast<uint32_t>(width)), rows);
+         all_of(now.members, [](const member& m) { return m.stays(); }) && !rows.empty() &&
+         has_fewer_peers(claim_copysets(rows, now.members, static_cast<uint32_t>(width)), rows);
 }
 
 } // namespace crema::protocol

@@ -23,8 +23,7 @@ public:
     for (const auto& [node, x] : nodes_)
       busiest_first.emplace(-x.cost_of(x.load), node);
     predecessors reached; // A node that cannot relieve a busier one cannot relieve the next either.
-    return std::any_of(busiest_first.begin(), busiest_first.end(),
-                       [&](const auto& x) { return relieve(x.second, reached); });
+    return any_of(busiest_first, [&](const auto& x) { return relieve(x.second, reached); });
   }
 
   const std::vector<node_id>& leaders() const { return leaders_; }

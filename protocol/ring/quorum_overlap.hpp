@@ -38,7 +38,7 @@ bool overlaps_quorums(const ring& now, const bucket& b, const quorums& x, quorum
   std::map<std::string_view, int> lead; // Of the full witnesses over the other owners.
   for (auto node : owners)
     lead[now.find(node)->zone] += witness_of(node) == witness::full ? 1 : -1;
-  return std::all_of(lead.begin(), lead.end(), [](const auto& zone) { return zone.second >= 0; });
+  return all_of(lead, [](const auto& zone) { return zone.second >= 0; });
 }
 
 } // namespace crema::protocol

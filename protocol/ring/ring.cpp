@@ -183,38 +183,37 @@ bool operator==(const ring& a, const ring& b) {
 
 bool ring::uses_eviction() const {
   return settings.count(setting::maxmemory) > 0 || settings.count(setting::maxmemory_policy) > 0 ||
-         std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_eviction_settings(); });
+         any_of(buckets, [](const bucket& b) { return b.has_eviction_settings(); });
 }
 
 bool ring::orders_pipelines() const {
-  return std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.ordered_pipelines; });
+  return any_of(buckets, [](const bucket& b) { return b.ordered_pipelines; });
 }
 
 bool ring::uses_sites() const {
   auto has_vacated = [](const std::vector<member>& all) {
-    return std::any_of(all.begin(), all.end(), [](const member& m) { return m.is_vacated(); });
+    return any_of(all, [](const member& m) { return m.is_vacated(); });
   };
   return last_vacating != 0 || last_expulsion() != 0 || has_vacated(members) ||
          (job && has_vacated(job->members_before)) ||
-         std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_zone_settings(); });
+         any_of(buckets, [](const bucket& b) { return b.has_zone_settings(); });
 }
 
 bool ring::uses_partial_vacating() const {
   auto has_returned = [](const std::vector<member>& all) {
-    return std::any_of(all.begin(), all.end(), [](const member& m) { return m.state == member_state::returned; });
+    return any_of(all, [](const member& m) { return m.state == member_state::returned; });
   };
   return !kept.empty() || !kept_beside.empty() || !unsettled.empty() || has_returned(members) ||
          (job && has_returned(job->members_before));
 }
 
 bool ring::uses_sharding_jobs() const {
-  return !hidden.empty() ||
-         std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.predecessor.has_value(); });
+  return !hidden.empty() || any_of(buckets, [](const bucket& b) { return b.predecessor.has_value(); });
 }
 
 bool ring::is_readable_by(uint16_t version) const {
   auto used = features_of(*this);
-  return std::all_of(used.begin(), used.end(), [version](const auto& x) { return x.first_version <= version; });
+  return all_of(used, [version](const auto& x) { return x.first_version <= version; });
 }
 
 } // namespace crema::protocol

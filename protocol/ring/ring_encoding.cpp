@@ -128,7 +128,7 @@ void ring_layout(Io& io, Ring& x, uint8_t format) {
 
 template <class List, class Test>
 bool all_pass(const List& all, Test test) {
-  return std::all_of(all.begin(), all.end(), test);
+  return all_of(all, test);
 }
 
 template <class List>

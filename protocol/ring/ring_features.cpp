@@ -14,14 +14,14 @@ bool in_ring(const ring& x) {
 }
 template <auto Test>
 bool in_a_bucket(const ring& x) {
-  return std::any_of(x.buckets.begin(), x.buckets.end(), [](const bucket& b) { return std::invoke(Test, b); });
+  return any_of(x.buckets, [](const bucket& b) { return std::invoke(Test, b); });
 }
 
 bool spans_groups(const bucket& b) { return b.n == whole_group || b.beside().n == whole_group; }
 
 bool adds_crdt_bucket(const ring& before, const ring& after) {
-  return std::any_of(after.buckets.begin(), after.buckets.end(),
-                     [&before](const bucket& b) { return b.is_convergent() && before.find_bucket(b.id) == nullptr; });
+  return any_of(after.buckets,
+                [&before](const bucket& b) { return b.is_convergent() && before.find_bucket(b.id) == nullptr; });
 }
 
 /// A refusal names the first row that applies.

@@ -39,11 +39,11 @@ uint32_t smallest_local_majority(const counts_by_zone& copies) {
 }
 
 bool has_zone(const std::vector<member>& members, const std::string& zone) {
-  return std::any_of(members.begin(), members.end(), [&](const member& m) { return !m.departs() && m.zone == zone; });
+  return any_of(members, [&](const member& m) { return !m.departs() && m.zone == zone; });
 }
 
 bool moves_between_zones(const std::vector<member>& before, const std::vector<member>& after) {
-  return std::any_of(before.begin(), before.end(), [&after](const member& was) {
+  return any_of(before, [&after](const member& was) {
     const auto* m = member_with_id(after, was.id);
     return m != nullptr && m->zone != was.zone;
   });

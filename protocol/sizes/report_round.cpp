@@ -34,7 +34,7 @@ void report_round::on_answer(uint32_t source, std::optional<size_report> report,
 
 bool report_round::try_end(time now) {
   auto is_awaited = [](const auto& x) { return x.second.awaited; };
-  if (!began_ || (now < *began_ + patience_ && std::any_of(sources_.begin(), sources_.end(), is_awaited)))
+  if (!began_ || (now < *began_ + patience_ && any_of(sources_, is_awaited)))
     return false;
   for (auto& [id, x] : sources_)
     if (x.awaited)

@@ -43,7 +43,7 @@ const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source
   if (!source.is_whole) {
     auto after = outcome_of_refill(own, source);
     auto has_same_slots = [&own](const auto& x) { return x.second.slots == own.remnants.at(x.first).slots; };
-    if (after.lost == own.lost && std::all_of(after.remnants.begin(), after.remnants.end(), has_same_slots))
+    if (after.lost == own.lost && all_of(after.remnants, has_same_slots))
       return "the source is incomplete, and has nothing that is lost here";
   }
   if (is_last_resort && source.lost.empty() && !source.trimmed.empty())

@@ -1,5 +1,7 @@
 #include "protocol/sync/key_pages.hpp"
 
+#include "base/containers.hpp"
+
 #include <algorithm>
 #include <cassert>
 
@@ -28,7 +30,7 @@ joined_page join_pages(const std::vector<owners_page>& pages) {
       auto has = at[i] < pages[i].entries.size() && pages[i].entries[at[i]].key == *next;
       contents.push_back(has ? pages[i].entries[at[i]++].content : 0);
     }
-    if (std::any_of(contents.begin(), contents.end(), [&](uint64_t x) { return x != contents.front(); }))
+    if (any_of(contents, [&](uint64_t x) { return x != contents.front(); }))
       result.unsure.push_back(*next);
     else if (contents.front() != 0)
       result.there.push_back(*next);

@@ -120,10 +120,10 @@ bool scrub_judge::settled(const std::vector<scrub_copy>& copies, const std::vect
   for (size_t i = 0; i < copies.size(); ++i) {
     const auto& r = readings[i];
     if (r.hashes.held != copies[i].held_first ||
-        !std::all_of(r.dots.begin(), r.dots.end(), [this](const dot& d) { return known_to_all_.contains(d); }))
+        !all_of(r.dots, [this](const dot& d) { return known_to_all_.contains(d); }))
       return false;
   }
-  return std::any_of(readings.begin(), readings.end(), [](const reading& r) { return !r.damaged; });
+  return any_of(readings, [](const reading& r) { return !r.damaged; });
 }
 
 /// Chooses among differing copies of one write the one that most owners hold. A tie is broken by the hash, so that
@@ -199,8 +199,7 @@ scrub_verdict scrub_judge::judge(const std::vector<scrub_copy>& copies) const {
   for (const auto& c : copies)
     readings.push_back(read(c));
   auto differs = [&](const reading& r, uint64_t visible) { return r.damaged || r.hashes.visible != visible; };
-  if (std::none_of(readings.begin(), readings.end(),
-                   [&](const reading& r) { return differs(r, readings.front().hashes.visible); }))
+  if (none_of(readings, [&](const reading& r) { return differs(r, readings.front().hashes.visible); }))
     return {};
   if (!settled(copies, readings))
     return {scrub_verdict::kind::unsure, {}, {}};
@@ -227,13 +226,12 @@ std::optional<std::string> restored(conflict_rule rule, const dot_clock& clock, 
   if (rule == conflict_rule::crdt) {
     auto writes = convergent::writes_of(right);
     auto is_known = [&clock](const auto& write) { return clock.contains(write.first); };
-    auto fits = convergent::has_form(right, convergent::form::object) && convergent::examine(right) &&
-                std::all_of(writes.begin(), writes.end(), is_known);
+    auto fits =
+        convergent::has_form(right, convergent::form::object) && convergent::examine(right) && all_of(writes, is_known);
     return fits ? convergent::strip(right, clock) : std::nullopt;
   }
   auto x = decode_siblings(right);
-  if (!x ||
-      !std::all_of(x->siblings.begin(), x->siblings.end(), [&clock](const sibling& s) { return clock.contains(s.id); }))
+  if (!x || !all_of(x->siblings, [&clock](const sibling& s) { return clock.contains(s.id); }))
     return std::nullopt;
   strip(*x, clock);
   return x->empty() ? std::string{} : encode_siblings(*x);

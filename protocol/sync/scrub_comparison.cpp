@@ -32,8 +32,7 @@ scrub_comparison::step scrub_comparison::on_hashes(step answered, std::vector<ra
   if (shorter) // Healthy owners agree on a range after two or three attempts.
     return ++shortened_ <= shortened_max ? step::hash_here : step::give_up;
   if (answered == step::hash_others) {
-    auto equal =
-        std::all_of(found.begin(), found.end(), [this](const auto& x) { return x.end && x.hash == hash_here_; });
+    auto equal = all_of(found, [this](const auto& x) { return x.end && x.hash == hash_here_; });
     return equal ? step::range_done : step::list_all;
   }
   listed_ = std::move(found);
@@ -93,7 +92,7 @@ scrub_comparison::step scrub_comparison::on_objects(std::vector<stored_objects> 
       due_[owner].push_back({key, copies[owner].held_first, verdict.right});
   }
   keys_.erase(keys_.begin(), keys_.begin() + static_cast<std::ptrdiff_t>(count));
-  return std::all_of(due_.begin(), due_.end(), [](const auto& x) { return x.empty(); }) ? read_next() : step::repair;
+  return all_of(due_, [](const auto& x) { return x.empty(); }) ? read_next() : step::repair;
 }
 
 void scrub_comparison::on_repaired(size_t owner, uint64_t repaired, const std::vector<uint32_t>& refused) {

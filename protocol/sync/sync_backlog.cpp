@@ -25,7 +25,7 @@ void sync_backlog::on_round(node_id peer, uint64_t answers, uint64_t epoch) {
 
 void sync_backlog::update(const sync_mirror& mirror) {
   if (!goal_) {
-    if (std::any_of(up_.begin(), up_.end(), [](const auto& x) { return x.second.answered <= x.second.asked; }))
+    if (any_of(up_, [](const auto& x) { return x.second.answered <= x.second.asked; }))
       return;
     for (auto& [vnode, clock] : goal_.emplace(own_clocks(mirror)))
       for (const auto& peer : up_)
@@ -43,8 +43,7 @@ void sync_backlog::update(const sync_mirror& mirror) {
     goal.clear();
   if (is_confirmed_)
     return;
-  auto is_stale =
-      std::any_of(up_.begin(), up_.end(), [&](const auto& x) { return x.second.epoch > mirror.ring->epoch; });
+  auto is_stale = any_of(up_, [&](const auto& x) { return x.second.epoch > mirror.ring->epoch; });
   has_caught_up_ = !is_stale && behind_.count(mirror.self) == 0 && incomplete_vnodes(mirror) == 0;
   size_t up = 0, down = 0;
   for (const auto& m : mirror.ring->members)

@@ -30,7 +30,7 @@ bool opens(const ring& ring, const opening_task& task, vnode_role role, vnode_st
 
 bool is_orphaned(const ring& ring, vnode_id vnode) {
   auto owners = ring.owners_of(vnode.partition, *ring.find_bucket(vnode.bucket));
-  return !planted(bug::orphans_wait) && std::all_of(owners.begin(), owners.end(), [&ring](node_id owner) {
+  return !planted(bug::orphans_wait) && all_of(owners, [&ring](node_id owner) {
     const auto* m = ring.find(owner);
     return m == nullptr || m->state == member_state::gone;
   });

@@ -136,7 +136,7 @@ private:
       const auto& in_sync = roles->second.in_sync;
       if (roles->second.unsure())
         need_all(now_.holders_of(vnode.partition, *now_.find_bucket(vnode.bucket)));
-      else if (std::all_of(in_sync.begin(), in_sync.end(), [this](node_id x) { return cannot_give(x) || is_gone(x); }))
+      else if (all_of(in_sync, [this](node_id x) { return cannot_give(x) || is_gone(x); }))
         need_as_sources(in_sync);
     }
     if (lagging.empty())
@@ -144,7 +144,7 @@ private:
     for (const auto& b : now_.buckets)
       if (auto node = lost_last_copy(now_, b.id))
         wait(cure_of_lost_copy(now_, names_of({*node})));
-    if (std::any_of(now_.roles.begin(), now_.roles.end(), [](const auto& x) { return x.second.unsure(); }))
+    if (any_of(now_.roles, [](const auto& x) { return x.second.unsure(); }))
       wait("all owners of a strong partition to say where their logs end: start those that are down, or remove them");
     wait(usually + (waiting.empty() ? "their new owners" : names_of(waiting)));
   }
@@ -204,11 +204,11 @@ private:
     wait("what the new owners lack, from " + names_of(leaving));
     need_all(leaving);
     auto hands_over = [&](node_id x) { return leaving.count(x) > 0 && !is_absent(x) && progress_of(x).former > 0; };
-    if (std::none_of(leaving.begin(), leaving.end(), hands_over))
+    if (none_of(leaving, hands_over))
       return;
     for_each_leaderless([&](const bucket& b, partition_id partition) {
       auto former = now_.also_written(partition, b);
-      if (b.sloppy || now_.former.empty() || std::any_of(former.begin(), former.end(), hands_over))
+      if (b.sloppy || now_.former.empty() || any_of(former, hands_over))
         for (auto owner : now_.owners_of(partition, b))
           need_as_receiver(owner);
     });

@@ -12,7 +12,7 @@ std::optional<topology_step> plan_expulsion(const ring& now, const std::function
   auto is_due = [&](const member& m) {
     return m.state == member_state::gone && m.expelled == 0 && !is_reachable(m.id);
   };
-  if (!now.joint() || (now.job && now.job->paused) || std::none_of(now.members.begin(), now.members.end(), is_due))
+  if (!now.joint() || (now.job && now.job->paused) || none_of(now.members, is_due))
     return std::nullopt;
   auto after = now;
   std::vector<std::string> names;
@@ -27,7 +27,7 @@ std::optional<topology_step> plan_expulsion(const ring& now, const std::function
 }
 
 bool keeps_expulsions(const ring& now, const ring& next) {
-  return std::all_of(next.members.begin(), next.members.end(), [&now](const member& m) {
+  return all_of(next.members, [&now](const member& m) {
     return !now.is_expelled(m.id) || (m.expelled != 0 && m.state == member_state::gone);
   });
 }

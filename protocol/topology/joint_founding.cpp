@@ -1,5 +1,6 @@
 #include "protocol/topology/joint_founding.hpp"
 
+#include "base/containers.hpp"
 #include "base/text.hpp"
 
 #include <algorithm>
@@ -79,9 +80,8 @@ std::optional<std::string> joint_founding::on_round(uint64_t own_incarnation, co
       std::max_element(nodes.begin(), nodes.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
   if (founder->second.state != newcomer::kind::empty)
     return "all nodes were joining a cluster that is gone. To found a new one, empty the --dir of one of them";
-  assert(std::all_of(nodes.begin(), nodes.end(), [&founder](const auto& x) {
-    return !x.second.has_files || x.second.data == founder->second.data;
-  }));
+  assert(all_of(nodes,
+                [&founder](const auto& x) { return !x.second.has_files || x.second.data == founder->second.data; }));
   if (founder->second.incarnation == own_incarnation)
     for (const auto& [name, node] : nodes)
       agreed_.push_back(node.incarnation);

@@ -68,7 +68,7 @@ uint32_t kept_rows_lost(const ring& now, const std::vector<member>& members) {
   };
   std::set<partition_id> lost;
   for (const auto& [vnode, row] : now.kept)
-    if (std::all_of(row.begin(), row.end(), is_gone))
+    if (all_of(row, is_gone))
       lost.insert(vnode.partition);
   return static_cast<uint32_t>(lost.size());
 }

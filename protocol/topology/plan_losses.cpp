@@ -62,7 +62,7 @@ private:
       auto holders = now_.holders_of(partition, b);
       if (auto nodes = roles->second.in_sync; !roles->second.unsure()) {
         // Damage may have taken keys from all of them, which an outdated replica still has.
-        if (std::all_of(nodes.begin(), nodes.end(), [this](node_id x) { return is_damaged(x); }))
+        if (all_of(nodes, [this](node_id x) { return is_damaged(x); }))
           std::copy_if(holders.begin(), holders.end(), std::inserter(nodes, nodes.end()),
                        [this](node_id x) { return is_gone(x); });
         return {nodes, nodes.size()};
@@ -101,7 +101,7 @@ private:
     auto loses_any = is_outdated;
     for (auto partition : partitions_in_use(now_, b)) {
       auto owners = now_.owners_of(partition, b);
-      if (std::all_of(owners.begin(), owners.end(), [this](node_id x) { return is_gone(x); })) {
+      if (all_of(owners, [this](node_id x) { return is_gone(x); })) {
         loses_any = true; // The plan counts the partition as lost.
         continue;
       }
@@ -140,7 +140,7 @@ private:
   std::string who_is_gone(const bucket& b) const {
     if (b.has_primaries())
       return "all owners that are in sync are gone";
-    auto has_vacated = std::any_of(gone_.begin(), gone_.end(), [this](node_id x) { return now_.is_vacated(x); });
+    auto has_vacated = any_of(gone_, [this](node_id x) { return now_.is_vacated(x); });
     return std::to_string(b.w) + " or more of the " + (b.n != whole_group ? std::to_string(b.n) : "group's") +
            " owners are gone" + (b.sloppy ? ", or of their fallbacks" : "") +
            (has_vacated ? ", vacated ones included" : "");

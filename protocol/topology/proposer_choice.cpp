@@ -7,7 +7,7 @@ namespace crema::protocol {
 namespace {
 
 size_t majority_of_voters(const ring& known) {
-  auto voters = std::count_if(known.members.begin(), known.members.end(), [](const member& m) { return m.votes(); });
+  auto voters = count_if(known.members, [](const member& m) { return m.votes(); });
   return static_cast<size_t>(voters) / 2 + 1;
 }
 
@@ -24,7 +24,7 @@ void proposer_choice::on_attempt(node_id peer, bool is_second_phase, monotonic n
 }
 
 bool proposer_choice::yields(monotonic now) const {
-  return std::any_of(attempts_.begin(), attempts_.end(), [&](const auto& x) {
+  return any_of(attempts_, [&](const auto& x) {
     auto peer = peers_.find(x.first.first);
     return now < x.second + 2 * times_.turn && peer != peers_.end() && now < peer->second.heard + times_.turn;
   });
@@ -33,9 +33,8 @@ bool proposer_choice::yields(monotonic now) const {
 std::optional<proposer_choice::choice> proposer_choice::for_own(const ring& known, const std::set<node_id>& suspects,
                                                                 monotonic now) {
   constexpr size_t growth_max = 4;
-  auto voters_heard = std::count_if(known.members.begin(), known.members.end(), [&](const member& m) {
-    return m.votes() && (m.id == self_ || heard(m.id, now) != nullptr);
-  });
+  auto voters_heard = count_if(
+      known.members, [&](const member& m) { return m.votes() && (m.id == self_ || heard(m.id, now) != nullptr); });
   if (static_cast<size_t>(voters_heard) < majority_of_voters(known))
     return std::nullopt;
   if (!turn_ || now > turn_->asked + times_.turn) {

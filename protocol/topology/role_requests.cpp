@@ -94,7 +94,7 @@ void role_requests::expect_again(vnode_id vnode, const strong::partition_roles& 
 
 bool role_requests::expects_more(monotonic now) const {
   auto lacks_request = [this](vnode_id vnode) { return changes_.count(vnode) + takeovers_.count(vnode) == 0; };
-  if (now < missed_until_.value_or(now) && std::any_of(missed_.begin(), missed_.end(), lacks_request))
+  if (now < missed_until_.value_or(now) && any_of(missed_, lacks_request))
     return true;
   if (now >= std::max(dropped_.awaited_until, deposed_.awaited_until))
     return false;

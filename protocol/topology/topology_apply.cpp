@@ -191,9 +191,7 @@ private:
     b.in_one_partition = c.in_one_partition;
     if (b.has_primaries())
       b.durability = durability::fsync; // Unless the settings say otherwise.
-    auto used = [this](uint16_t db) {
-      return std::any_of(x_.buckets.begin(), x_.buckets.end(), [db](const bucket& x) { return x.db == db; });
-    };
+    auto used = [this](uint16_t db) { return any_of(x_.buckets, [db](const bucket& x) { return x.db == db; }); };
     while (b.db <= db_max && used(b.db))
       ++b.db;
     b.db = c.db.value_or(b.db);

@@ -145,7 +145,7 @@ std::vector<bucket> on_their_way(const ring& now, const topology_draft& draft) {
 quorums numbers_to_be(const ring& x, const bucket& b) { return x.joint() ? b.beside() : b.present(); }
 
 bool change_quorums(const std::vector<bucket>& buckets) {
-  return std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.other.has_value(); });
+  return any_of(buckets, [](const bucket& b) { return b.other.has_value(); });
 }
 
 std::string topology_draft::check(const ring& now) const {
@@ -160,8 +160,8 @@ std::string topology_draft::check(const ring& now) const {
              std::to_string(weight_max) + ")";
   const auto& members_before = members_before_change(now);
   auto is_too_few = [&](auto counts) {
-    auto left = std::count_if(members.begin(), members.end(), counts);
-    return left < n && left < std::count_if(members_before.begin(), members_before.end(), counts);
+    auto left = count_if(members, counts);
+    return left < n && left < count_if(members_before, counts);
   };
   // A vacated member may hold copies for which no other node is left.
   if (is_too_few(std::mem_fn(&member::stays)) || is_too_few([](const member& m) { return !m.departs(); }))

@@ -67,7 +67,7 @@ ring as_next_epoch(const ring& now, ring after) {
   after.epoch = now.epoch + 1;
   after.since.resize(after.owners.size());
   review_buckets(now, after);
-  auto same_numbers = std::all_of(after.buckets.begin(), after.buckets.end(), [&](const bucket& b) {
+  auto same_numbers = all_of(after.buckets, [&](const bucket& b) {
     if (b.counts_per_zone() && moves_between_zones(now.members, after.members))
       return false;
     const auto* before = now.find_bucket(b.id);

@@ -191,8 +191,7 @@ private:
   topology_draft draft_of(const ring& base) const {
     topology_draft draft;
     for (const auto& m : base.members)
-      if (m.stays() ||
-          std::none_of(base.members.begin(), base.members.end(), [](const member& x) { return x.stays(); }))
+      if (m.stays() || none_of(base.members, [](const member& x) { return x.stays(); }))
         draft.members.push_back(m);
     draft.groups = base.groups;
     for (const auto& b : base.buckets)
@@ -271,7 +270,7 @@ private:
     for (const auto& b : now_.buckets)
       for (auto partition : partitions_in_use(now_, b))
         if (auto owners = now_.owners_of(partition, b);
-            std::all_of(owners.begin(), owners.end(), [this](node_id x) { return lost_.count(x) > 0; }))
+            all_of(owners, [this](node_id x) { return lost_.count(x) > 0; }))
           lost.insert(partition);
     plan.lost = static_cast<uint32_t>(lost.size());
     if (!lost.empty())
@@ -350,7 +349,7 @@ bool lacks_named_majority(const ring& now, const std::map<node_id, uint64_t>& di
 }
 
 bool has_moved_cleanly(const ring& now, const force_given& given, const std::map<node_id, uint64_t>& clean_copies) {
-  return !planted(bug::copies_never_vote) && std::all_of(now.members.begin(), now.members.end(), [&](const member& m) {
+  return !planted(bug::copies_never_vote) && all_of(now.members, [&](const member& m) {
     auto runs_with = given.plan.directories.find(m.id);
     auto copy = clean_copies.find(m.id);
     return !m.votes() ||

@@ -69,8 +69,7 @@ bool is_db_of_redis(const bucket& b, const ring_settings& settings) {
 }
 
 or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, const planning& given) {
-  auto staying = static_cast<uint32_t>(
-      std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }));
+  auto staying = static_cast<uint32_t>(count_if(now.members, [](const member& m) { return m.stays(); }));
   std::vector<topology_change> changes{join_node{node}};
   for (const auto& b : now.buckets)
     if (auto x = numbers_to_be(now, b); staying < served_copies && x.n == staying && x.zones.n_per_zone == 0) {
@@ -92,8 +91,7 @@ std::string objection_to_admission(const ring& now, const new_node& node) {
     return no != nullptr ? no->why : std::string{};
   };
   // Only a finished table shows whether each zone gets its copies.
-  auto needs_table =
-      !now.job && std::any_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::counts_per_zone));
+  auto needs_table = !now.job && any_of(now.buckets, std::mem_fn(&bucket::counts_per_zone));
   return needs_table ? reason_in(plan_admission(now, node, {})) : reason_in(draft_topology(now, {join_node{node}}));
 }
 
@@ -109,13 +107,12 @@ bool needs_all_copies(const ring& now, const bucket& b) {
     return zone.second > 1 && std::min(zone.second, b.zones.n_per_zone) <= 2;
   };
   return (b.has_primaries() ? b.min_in_sync_of(b.n) : std::max(b.r, b.w)) >= std::min(b.n, members) ||
-         (!b.sloppy && (b.zones.local_r || b.zones.local_w) && std::any_of(zones.begin(), zones.end(), has_no_spare));
+         (!b.sloppy && (b.zones.local_r || b.zones.local_w) && any_of(zones, has_no_spare));
 }
 
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
                       const std::map<node_id, uint64_t>& directories, const std::string& stall) {
-  auto voters = static_cast<size_t>(
-      std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.votes(); }));
+  auto voters = static_cast<size_t>(count_if(now.members, [](const member& m) { return m.votes(); }));
   auto copies = std::min<size_t>(now.buckets.front().n, voters);
   auto head = number(voters, "node") + ", " + std::to_string(copies) + (copies == 1 ? " copy: " : " copies: ");
   if (auto cure = cure_of_minority(now, is_up); !cure.empty())

@@ -71,8 +71,8 @@ std::vector<transfer> transfers(const ring_table& from, const std::vector<partit
 
 uint32_t lost_partitions(const ring_table& owners, const std::vector<bucket_places>& places,
                          const std::vector<member>& members) {
-  return static_cast<uint32_t>(std::count_if(owners.begin(), owners.end(), [&](const auto& row) {
-    return std::any_of(places.begin(), places.end(), [&](const bucket_places& b) {
+  return static_cast<uint32_t>(count_if(owners, [&](const auto& row) {
+    return any_of(places, [&](const bucket_places& b) {
       auto end = row.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(b.now, row.size()));
       return b.has(static_cast<size_t>(&row - owners.data())) &&
              std::all_of(row.begin(), end, [&](node_id x) { return is_gone(members, x); });

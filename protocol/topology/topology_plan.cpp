@@ -55,7 +55,7 @@ size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
   std::set<std::pair<size_t, node_id>> under_way;
   for (const auto& copy : copies_to_make(now.owners, now.next, places_of(now)))
     under_way.emplace(copy.partition, copy.to);
-  return static_cast<size_t>(std::count_if(made.begin(), made.end(), [&under_way](const partition_copy& copy) {
+  return static_cast<size_t>(count_if(made, [&under_way](const partition_copy& copy) {
     return under_way.count({copy.partition, copy.to}) == 0;
   }));
 }
@@ -66,10 +66,9 @@ std::optional<ring_table> better_with_copysets(const ring& now, const ring_table
                                                const std::vector<topology_change>& changes, const topology_draft& draft,
                                                const bytes_by_vnode& bytes) {
   auto is_requested = changes.size() == 1 && std::holds_alternative<rebalance>(changes.front()) && next == running;
-  auto only_joins =
-      std::all_of(changes.begin(), changes.end(), [](const auto& x) { return std::holds_alternative<join_node>(x); });
+  auto only_joins = all_of(changes, [](const auto& x) { return std::holds_alternative<join_node>(x); });
   if (!(is_requested || only_joins) || !draft.groups.empty() ||
-      std::all_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::in_one_partition)))
+      all_of(now.buckets, std::mem_fn(&bucket::in_one_partition)))
     return std::nullopt;
   auto divide = [&draft](const ring_table& rows) {
     return claim_copysets(rows, draft.staying(), draft.owners_per_partition);
@@ -96,7 +95,7 @@ size_t refills_needed(const ring_table& rows, const topology_draft& draft) {
     staying.insert(m.id);
   size_t count = 0, width = std::min<size_t>(draft.owners_per_partition, staying.size());
   for (const auto& row : rows) {
-    auto kept = std::count_if(row.begin(), row.end(), [&staying](node_id x) { return staying.count(x) > 0; });
+    auto kept = count_if(row, [&staying](node_id x) { return staying.count(x) > 0; });
     count += row.empty() ? 0 : width - std::min(width, static_cast<size_t>(kept));
   }
   return count;
@@ -171,8 +170,7 @@ ring with_places_for_new_buckets(ring now, const topology_draft& draft) {
   auto needs_more = [&](const bucket& b) {
     return b.zones.n_per_zone != 0 && b.n > width && now.find_bucket(b.id) == nullptr;
   };
-  if (now.job || !now.groups.empty() || now.owners.front().size() < width ||
-      std::none_of(draft.buckets.begin(), draft.buckets.end(), needs_more))
+  if (now.job || !now.groups.empty() || now.owners.front().size() < width || none_of(draft.buckets, needs_more))
     return now;
   auto rows = in_use(now.owners, width);
   auto dealt = claim(rows, draft.staying(), now.partitions(), draft.owners_per_partition);
@@ -273,12 +271,12 @@ std::vector<topology_change> with_needed_returns(const ring& now, std::vector<to
   auto is_allowed = [&now](const auto& x) {
     auto drafted = draft_topology(now, x);
     const auto* draft = std::get_if<topology_draft>(&drafted);
-    return draft != nullptr && std::none_of(draft->buckets.begin(), draft->buckets.end(), [draft](const bucket& b) {
+    return draft != nullptr && none_of(draft->buckets, [draft](const bucket& b) {
              return obstacle_in_vacated(b.zones.n_per_zone, draft->members).has_value();
            });
   };
   auto is_removal = [](const topology_change& x) { return std::holds_alternative<remove_node>(x); };
-  if (std::none_of(changes.begin(), changes.end(), is_removal) || is_allowed(changes))
+  if (none_of(changes, is_removal) || is_allowed(changes))
     return changes;
   auto more = changes;
   for (const auto& m : now.members)
@@ -367,9 +365,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   after.next_bucket = draft.next_bucket;
   if (after.origin == 0)
     after.origin = given.origin;
-  auto nobody_comes_or_goes = std::all_of(draft.members.begin(), draft.members.end(), [](const member& m) {
-    return m.state == member_state::full || m.is_vacated();
-  });
+  auto nobody_comes_or_goes =
+      all_of(draft.members, [](const member& m) { return m.state == member_state::full || m.is_vacated(); });
   if (next == owners && kept == now.kept && nobody_comes_or_goes && !change_quorums(after.buckets)) {
     after.next.clear();
     after.job.reset();

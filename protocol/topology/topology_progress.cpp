@@ -91,7 +91,7 @@ std::optional<topology_step> next_step(const ring& now, const topology_state& st
 
 bool is_settling(const ring& now) {
   auto departs = [](const member& m) { return m.departs(); };
-  return !now.joint() && (!now.former.empty() || std::any_of(now.members.begin(), now.members.end(), departs));
+  return !now.joint() && (!now.former.empty() || any_of(now.members, departs));
 }
 
 std::string waits_for(const ring& now, const topology_state& state) {

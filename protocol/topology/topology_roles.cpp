@@ -38,9 +38,8 @@ strong::partition_roles first_roles(const ring& now, vnode_id vnode) {
 /// The plan that gives these members up. A removal is refused if fewer nodes would be left than a bucket has copies.
 std::string plan_without(const ring& now, const std::vector<std::string>& names) {
   auto is_left = [&](const member& m) { return m.stays() && std::count(names.begin(), names.end(), m.name) == 0; };
-  auto left = static_cast<size_t>(std::count_if(now.members.begin(), now.members.end(), is_left));
-  auto too_few =
-      std::any_of(now.buckets.begin(), now.buckets.end(), [&](const bucket& b) { return left < b.least_copies(); });
+  auto left = static_cast<size_t>(count_if(now.members, is_left));
+  auto too_few = any_of(now.buckets, [&](const bucket& b) { return left < b.least_copies(); });
   auto change_of = [&](const auto& name) { return too_few ? "replace " + name + " NEW_NODE gone" : "remove " + name; };
   return "the plan `" + joined(names, " + ", change_of) + "`";
 }
@@ -107,7 +106,7 @@ std::optional<ring> deal_roles(const ring& now) {
       return;
     }
     auto& x = roles[vnode] = known->second;
-    if (!std::all_of(x.in_sync.begin(), x.in_sync.end(), [&](node_id node) { return is_gone(now, node); }))
+    if (!all_of(x.in_sync, [&](node_id node) { return is_gone(now, node); }))
       return;
     // An operator has said so, and was told what it means: of those that are left one goes on with what it has.
     auto kept = now.kept.find(vnode);
@@ -162,8 +161,7 @@ void drop_roles(ring& next, node_id node) {
 }
 
 bool has_role(const ring& now, node_id node) {
-  return std::any_of(now.roles.begin(), now.roles.end(),
-                     [node](const auto& x) { return x.second.in_sync.count(node) > 0; });
+  return any_of(now.roles, [node](const auto& x) { return x.second.in_sync.count(node) > 0; });
 }
 
 void keep_roles_of_members(ring& next) {
@@ -185,7 +183,7 @@ void keep_roles_of_members(ring& next) {
 
 bool is_being_vacated(const ring& now, node_id node) {
   auto has_it = [node](const auto& row) { return contains(row, node); };
-  return now.joint() && now.is_vacated(node) && std::any_of(now.owners.begin(), now.owners.end(), has_it);
+  return now.joint() && now.is_vacated(node) && any_of(now.owners, has_it);
 }
 
 owners_by_vnode next_owners_out_of_sync(const ring& now) {
@@ -199,7 +197,7 @@ owners_by_vnode next_owners_out_of_sync(const ring& now) {
       return;
     const auto& in_sync = x->second.in_sync;
     auto stays = [&next](node_id node) { return contains(next, node); };
-    auto only_gains = !x->second.unsure() && std::all_of(in_sync.begin(), in_sync.end(), stays);
+    auto only_gains = !x->second.unsure() && all_of(in_sync, stays);
     for (auto node : next)
       if (in_sync.count(node) == 0 && !(only_gains && now.owns(node, vnode.partition, *now.find_bucket(vnode.bucket))))
         lagging[vnode].insert(node);
@@ -220,8 +218,7 @@ strong_condition condition_of(const ring& now, const bucket& bucket, const std::
   strong_condition found;
   for (auto vnode : strong_vnodes(now, bucket)) {
     auto x = now.roles.find(vnode);
-    if (x == now.roles.end() || x->second.unsure() ||
-        !std::all_of(x->second.in_sync.begin(), x->second.in_sync.end(), is_up))
+    if (x == now.roles.end() || x->second.unsure() || !all_of(x->second.in_sync, is_up))
       found.without_quorum.push_back(vnode.partition);
     if (x == now.roles.end())
       continue;
@@ -229,7 +226,7 @@ strong_condition condition_of(const ring& now, const bucket& bucket, const std::
     auto read_only = in_sync.size() < min_in_sync(now, vnode);
     if (read_only)
       found.read_only.push_back(vnode.partition);
-    auto all_down = std::none_of(in_sync.begin(), in_sync.end(), is_up);
+    auto all_down = none_of(in_sync, is_up);
     for (auto node : now.holders_of(vnode.partition, bucket))
       if (!is_up(node) && !is_gone(now, node) && (all_down ? in_sync.count(node) > 0 : read_only || x->second.unsure()))
         found.awaited.insert(node);

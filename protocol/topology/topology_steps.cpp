@@ -27,10 +27,9 @@ refused not_joint(const ring& now, const std::string& what) {
 /// True if a vacated member stops being an owner of something when the joint change completes.
 bool takes_places_of_vacated(const ring& now) {
   auto has_vacated = [&now](const std::vector<node_id>& row) {
-    return std::any_of(row.begin(), row.end(), [&now](node_id x) { return now.is_vacated(x); });
+    return any_of(row, [&now](node_id x) { return now.is_vacated(x); });
   };
-  return std::any_of(now.owners.begin(), now.owners.end(), has_vacated) ||
-         std::any_of(now.kept.begin(), now.kept.end(), [&](const auto& own) {
+  return any_of(now.owners, has_vacated) || any_of(now.kept, [&](const auto& own) {
            return has_vacated(own.second) && owners_to_be(now, own.first) != own.second;
          });
 }
@@ -69,7 +68,7 @@ or_refused<ring> complete_change(const ring& now) {
   if (takes_places_of_vacated(now))
     after.last_vacating = now.epoch + 1;
   if (after.job) {
-    if (std::none_of(now.buckets.begin(), now.buckets.end(), std::mem_fn(&bucket::counts_per_zone)))
+    if (none_of(now.buckets, std::mem_fn(&bucket::counts_per_zone)))
       after.job->members_before.clear();
     after.job->groups_before.clear();
   }
@@ -77,8 +76,7 @@ or_refused<ring> complete_change(const ring& now) {
 }
 
 or_refused<ring> settle_change(const ring& now) {
-  auto nobody_leaves =
-      std::none_of(now.members.begin(), now.members.end(), [](const member& m) { return m.departs(); });
+  auto nobody_leaves = none_of(now.members, [](const member& m) { return m.departs(); });
   if (now.joint() || (now.former.empty() && nobody_leaves))
     return refused{"settle: " + (now.joint() ? the_change(now) + " is still under way" : "no change is under way") +
                    " (allowed: after it has been completed)"};

@@ -52,8 +52,7 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
                      number(hosts, "host"));
   auto zones = used(stay, &member::zone), zones_before = used(now.members, &member::zone);
   auto with_zones = zones.size() > 1 || zones_before.size() > 1 || zones.count("") == 0; // Else nobody speaks of them.
-  auto is_wanted = std::any_of(draft.buckets.begin(), draft.buckets.end(),
-                               [n](const bucket& b) { return b.n == n && b.zones.n_per_zone != 0; });
+  auto is_wanted = any_of(draft.buckets, [n](const bucket& b) { return b.n == n && b.zones.n_per_zone != 0; });
   if (zones.size() < owners && with_zones && !is_wanted)
     result.push_back("copies share zones: " + number(owners, "owner") + " of every partition, but " +
                      number(zones.size(), "zone"));
@@ -67,9 +66,8 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
     result.push_back(number(count, "partition") + " with copies in one zone, though there are " +
                      number(zones.size(), "zone"));
   for (const auto& g : draft.groups) {
-    auto size = std::count_if(stay.begin(), stay.end(), [&](const member& m) {
-      return std::binary_search(g.nodes.begin(), g.nodes.end(), m.id);
-    });
+    auto size =
+        count_if(stay, [&](const member& m) { return std::binary_search(g.nodes.begin(), g.nodes.end(), m.id); });
     if (size > 0 && size < static_cast<std::ptrdiff_t>(n))
       result.push_back("group \"" + g.name + "\" has " + number(static_cast<size_t>(size), "node") + " for " +
                        number(n, "owner") + " of every partition");

@@ -55,7 +55,7 @@ private:
   }
 
   bool keeps_spread(size_t p, size_t place, node_id taker) const {
-    return std::all_of(widths_.begin(), widths_.end(), [&](uint32_t n) {
+    return all_of(widths_, [&](uint32_t n) {
       return place >= n || spread_with(p, place, taker, n, &member::zone) >=
                                spread_with(p, place, table_[p][place], n, &member::zone);
     });
@@ -63,8 +63,7 @@ private:
 
   /// Rule S2.
   bool keeps_counts(size_t p, size_t place, node_id taker) const {
-    return now_.find(taker)->zone == now_.find(table_[p][place])->zone ||
-           std::none_of(now_.buckets.begin(), now_.buckets.end(), [&](const bucket& b) {
+    return now_.find(taker)->zone == now_.find(table_[p][place])->zone || none_of(now_.buckets, [&](const bucket& b) {
              auto x = numbers_to_be(now_, b);
              return place < x.n && x.zones.n_per_zone != 0;
            });

@@ -28,7 +28,7 @@ bool is_step_of_vacating(const std::string& words) {
 /// A joining member that is up counts, because it gets its vote in the same change.
 bool has_enough_voters(const ring& x, const attendance& seen) {
   constexpr std::ptrdiff_t voters_min = 3;
-  return voters_min <= std::count_if(x.members.begin(), x.members.end(), [&seen](const member& m) {
+  return voters_min <= count_if(x.members, [&seen](const member& m) {
            return m.votes() ? !m.departs() : m.stays() && seen.absent_for.count(m.id) == 0;
          });
 }
@@ -142,7 +142,7 @@ private:
     auto after = now_;
     learn_directories(after.members, facts_.plan.directories);
     after.origin = after.origin != 0 ? after.origin : facts_.plan.origin;
-    if (std::all_of(after.members.begin(), after.members.end(), [](const member& m) { return m.directory != 0; }))
+    if (all_of(after.members, [](const member& m) { return m.directory != 0; }))
       out_.step = {as_next_epoch(now_, std::move(after)),
                    now_.find(*facts_.with_new_disks.begin())->name + " has a new data directory"};
   }
@@ -222,8 +222,7 @@ private:
     auto moves = choose_moves(after, table, std::move(given), facts_.plan.bytes);
     result.obstacle = obstacle_in_moves(table, moves);
     for (const auto& [vnode, row] : moves.kept)
-      result.stuck_copies +=
-          static_cast<size_t>(std::count_if(row.begin(), row.end(), [this](node_id x) { return is_absent(x); }));
+      result.stuck_copies += static_cast<size_t>(count_if(row, [this](node_id x) { return is_absent(x); }));
     result.stuck = std::move(moves.stuck);
     result.relieved = std::move(moves.relieved);
     if (!result.obstacle.empty() || (absent.empty() && moves.kept == (now_.joint() ? now_.kept_beside : now_.kept)))
@@ -281,7 +280,7 @@ private:
 
   /// The next change keeps the former owners of these vnodes, but not the numbers or zones under which they served.
   bool can_settle_later(const kept_rows& unsettled) const {
-    return std::all_of(unsettled.begin(), unsettled.end(), [this](const auto& x) {
+    return all_of(unsettled, [this](const auto& x) {
       const auto& b = *now_.find_bucket(x.first.bucket);
       return facts_.too_old_for_parts.empty() && !b.other &&
              !(b.counts_per_zone() && now_.job && moves_between_zones(now_.job->members_before, now_.members));
@@ -289,7 +288,7 @@ private:
   }
 
   std::string obstacle_in_moves(const ring_table& table, const vnode_moves& moves) const {
-    if (std::any_of(table.begin(), table.end(), [](const auto& row) { return row.empty(); }))
+    if (any_of(table, [](const auto& row) { return row.empty(); }))
       return "it is the last node of its group";
     if (!moves.kept.empty() && !facts_.too_old_for_parts.empty())
       return moves.first_exception + ", and " + facts_.too_old_for_parts;
@@ -354,12 +353,11 @@ bool has_change_of_operator(const ring& now) {
   auto is_automatic = [&now](const std::string& words) {
     return is_step_of_vacating(words) || (verb_of(words) == "join" && is_served(now));
   };
-  return now.job && !std::all_of(now.job->changes.begin(), now.job->changes.end(), is_automatic);
+  return now.job && !all_of(now.job->changes, is_automatic);
 }
 
 bool has_open_moves(const ring& now) {
-  return now.joint() ? !now.kept_beside.empty() || !now.kept.empty() ||
-                           std::any_of(now.job->changes.begin(), now.job->changes.end(), is_step_of_vacating)
+  return now.joint() ? !now.kept_beside.empty() || !now.kept.empty() || any_of(now.job->changes, is_step_of_vacating)
                      : !now.kept.empty();
 }
 
@@ -369,8 +367,7 @@ std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configur
 }
 
 bool may_plan_vacating(const ring& now, const vacating_facts& facts) {
-  return has_open_moves(now) || !facts.with_new_disks.empty() ||
-         std::any_of(now.members.begin(), now.members.end(), [&facts](const member& m) {
+  return has_open_moves(now) || !facts.with_new_disks.empty() || any_of(now.members, [&facts](const member& m) {
            auto is_missed =
                facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0 && (m.stays() || m.votes());
            return is_missed || (m.is_vacated() && facts.seen.fit_for.count(m.id) > 0);

@@ -30,9 +30,8 @@ public:
     auto zones_of = [&](const owner_row& row) { return owners_by_zone(row, numbers_.n, x.members); };
     must_move_ = (x.joint() && b.other) ||
                  (numbers_.zones.n_per_zone != 0 && zones_of(owners_) != zones_of(running_)) ||
-                 std::any_of(owners_.begin(), owners_.end(), departs) ||
-                 (facts.has_ordered_moves && !have_same_nodes(owners_, running_) &&
-                  std::none_of(owners_.begin(), owners_.end(), is_vacated));
+                 any_of(owners_, departs) ||
+                 (facts.has_ordered_moves && !have_same_nodes(owners_, running_) && none_of(owners_, is_vacated));
   }
 
   /// The owners that the vnode has or is moving to.
@@ -64,8 +63,7 @@ private:
       return std::nullopt;
     owner_row row{roles->second.in_sync.begin(), roles->second.in_sync.end()};
     auto is_kept_away = [this](node_id x) { return facts_.absent.count(x) > 0 && !ring_.find(x)->departs(); };
-    if (row.size() != running_.size() || have_same_nodes(row, owners_) ||
-        !std::all_of(row.begin(), row.end(), is_kept_away))
+    if (row.size() != running_.size() || have_same_nodes(row, owners_) || !all_of(row, is_kept_away))
       return std::nullopt;
     return have_same_nodes(row, running_) ? running_ : row;
   }
@@ -91,8 +89,7 @@ private:
     const auto& away = is_under_way ? facts_.long_absent : facts_.absent;
     auto is_live = [&away](node_id x) { return away.count(x) == 0; };
     auto roles = ring_.roles.find({bucket_.id, partition_}); // A next owner may already be the primary.
-    if (std::none_of(owners_.begin(), owners_.end(), is_live) &&
-        (roles == ring_.roles.end() || !is_live(roles->second.primary)))
+    if (none_of(owners_, is_live) && (roles == ring_.roles.end() || !is_live(roles->second.primary)))
       return lack_of_copies;
     return bucket_.has_primaries() ? obstacle_in_roles(row, is_live, is_under_way) : obstacle_in_quorums(is_live);
   }
@@ -122,8 +119,7 @@ private:
   std::string obstacle_in_roles(const owner_row& row, Live is_live, bool is_under_way) const {
     auto roles = ring_.roles.find({bucket_.id, partition_});
     auto has_primary = [&](const strong::partition_roles& x) {
-      auto will_be_sure =
-          is_under_way && std::all_of(owners_.begin(), owners_.end(), is_live) && !has_lost_last_copy(ring_, x);
+      auto will_be_sure = is_under_way && all_of(owners_, is_live) && !has_lost_last_copy(ring_, x);
       return is_live(x.primary) && (!x.unsure() || will_be_sure);
     };
     if (roles != ring_.roles.end() && !has_primary(roles->second))
@@ -133,7 +129,7 @@ private:
     // A primary drops a replica that is in sync only when all next owners are.
     auto can_sync = [&](node_id x) { return is_live(x) && !is_shut_out(x); };
     auto is_dropped = [&](node_id x) { return can_sync(x) && !contains(row, x); };
-    if (std::any_of(owners_.begin(), owners_.end(), is_dropped) && !std::all_of(row.begin(), row.end(), can_sync))
+    if (any_of(owners_, is_dropped) && !all_of(row, can_sync))
       return "would give up a replica while another one is down";
     return {};
   }
@@ -143,7 +139,7 @@ private:
     auto is_sound = [&](node_id x) { return is_live(x) && !is_incomplete(x); };
     auto reader = [&](node_id x) { return is_live(x) ? witness::full : witness::absent; };
     auto source = [&](node_id x) { return is_live(x) && !is_sound(x) ? witness::partial : reader(x); };
-    auto suffice = std::any_of(owners_.begin(), owners_.end(), is_sound) &&
+    auto suffice = any_of(owners_, is_sound) &&
                    overlaps_quorums(ring_, bucket_, bucket_.present(), quorum_kind::read, owners_, reader) &&
                    overlaps_quorums(ring_, bucket_, bucket_.present(), quorum_kind::write, owners_, source);
     return suffice ? "" : "has too few owners up to move a partition without stale reads";
@@ -162,8 +158,7 @@ private:
           takers.push_back(entry.first);
       auto merit = [&](node_id x) {
         auto lacks = [&](std::string member::*what) {
-          return std::none_of(row.begin(), row.end(),
-                              [&](node_id n) { return n != holder && ring_.find(n)->*what == ring_.find(x)->*what; });
+          return none_of(row, [&](node_id n) { return n != holder && ring_.find(n)->*what == ring_.find(x)->*what; });
         };
         // The last part spreads the partitions over equal takers.
         return std::tuple{has_room(x), lacks(&member::host), lacks(&member::zone), contains(wanted, x),

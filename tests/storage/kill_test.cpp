@@ -225,7 +225,7 @@ protected:
     for (uint64_t counter = 1; counter <= known; ++counter)
       expected[key_of(counter)] = counter;
     std::map<std::string, uint64_t> found;
-    for (const auto& [key, object] : all_of(s, vnode))
+    for (const auto& [key, object] : objects_in(s, vnode))
       found[key] = last_dot(vnode, object);
     ASSERT_EQ(found, expected);
     for (const auto& [d, key] : log_of(s, vnode, {self, 1, last_counter})) {

@@ -103,7 +103,7 @@ protected:
     uint64_t count = 0;
     while (s.get(here, name(count + 1)).object)
       ++count;
-    EXPECT_EQ(all_of(s, here).size(), count);
+    EXPECT_EQ(objects_in(s, here).size(), count);
     EXPECT_EQ(log_of(s, here, {7, 1, last_counter}).size(), count);
     auto clocks = s.load_clocks().clocks;
     EXPECT_EQ(clocks.empty() ? 0 : clocks[0].second.base(7), count);

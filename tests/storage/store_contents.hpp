@@ -48,7 +48,7 @@ inline status put(store& s, vnode_id vnode, std::string_view key, std::string_vi
 
 using entries = std::vector<std::pair<std::string, std::string>>;
 
-inline entries all_of(const store& s, vnode_id vnode, std::string_view after = {}) {
+inline entries objects_in(const store& s, vnode_id vnode, std::string_view after = {}) {
   entries result;
   auto what = s.scan(vnode, after, [&](std::string_view key, std::string_view object) {
     result.emplace_back(key, object);
@@ -100,7 +100,7 @@ inline contents contents_of(const store& s, const std::vector<vnode_id>& vnodes,
                             const std::vector<replica_id>& replicas, const std::vector<std::string>& names) {
   contents result;
   for (auto vnode : vnodes) {
-    result.data[vnode] = all_of(s, vnode);
+    result.data[vnode] = objects_in(s, vnode);
     for (auto replica : replicas)
       result.log[{vnode, replica}] = log_of(s, vnode, {replica, 0, last_counter});
     result.due_entries[vnode] = due_entries_of(s, vnode);

@@ -126,7 +126,7 @@ TEST(StoreLaws, RocksdbAndMemoryHoldTheSameAfterAnyBatches) {
 
     auto vnode = *rc::gen::elementOf(vnodes);
     auto after = *rc::gen::oneOf(keys(), rc::gen::just(std::string{}));
-    RC_ASSERT(all_of(*on_disk, vnode, after) == all_of(*in_memory, vnode, after));
+    RC_ASSERT(objects_in(*on_disk, vnode, after) == objects_in(*in_memory, vnode, after));
     auto first = *rc::gen::inRange<uint64_t>(0, 300);
     protocol::dot_range range{*rc::gen::elementOf(replicas), first, first + *rc::gen::inRange<uint64_t>(0, 300)};
     RC_ASSERT(log_of(*on_disk, vnode, range) == log_of(*in_memory, vnode, range));

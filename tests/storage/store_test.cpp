@@ -175,12 +175,12 @@ TEST_P(Store, TellsKeysOfNeighbouringVnodesApart) {
           put(*store_, vnode, key, lww(1, std::to_string(vnode.bucket) + "/" + std::to_string(vnode.partition) + key))
               .ok());
   for (auto vnode : vnodes) {
-    auto found = all_of(*store_, vnode);
+    auto found = objects_in(*store_, vnode);
     ASSERT_EQ(found.size(), keys.size());
     for (const auto& [key, object] : found)
       EXPECT_EQ(value_of({object, {}}), std::to_string(vnode.bucket) + "/" + std::to_string(vnode.partition) + key);
   }
-  EXPECT_TRUE(all_of(*store_, {0, 1}).empty());
+  EXPECT_TRUE(objects_in(*store_, {0, 1}).empty());
 }
 
 TEST_P(Store, ScansInKeyOrderFromAfterAKeyUntilTold) {
@@ -194,7 +194,7 @@ TEST_P(Store, ScansInKeyOrderFromAfterAKeyUntilTold) {
   });
   EXPECT_TRUE(what.ok());
   EXPECT_EQ(keys, (std::vector<std::string>{std::string("b\0", 2), "ba"}));
-  EXPECT_TRUE(all_of(*store_, here, "c").empty());
+  EXPECT_TRUE(objects_in(*store_, here, "c").empty());
 }
 
 TEST_P(Store, ShowsAScanTheMomentItBegan) {
@@ -330,7 +330,7 @@ TEST_P(Store, KeepsNothingButTheRecordWhenAVnodeIsDropped) {
                 batch.log(here, {9, 1}, "after the drop");
               }).ok());
   reopen();
-  EXPECT_TRUE(all_of(*store_, here).empty());
+  EXPECT_TRUE(objects_in(*store_, here).empty());
   EXPECT_TRUE(due_entries_of(*store_, here).empty());
   EXPECT_TRUE(log_of(*store_, here, {7, 1, 9}).empty());
   EXPECT_EQ(log_of(*store_, here, {9, 1, 9}).size(), 1U);
@@ -360,7 +360,7 @@ void fill_to_both_ends(write_batch& batch, vnode_id vnode) {
 
 /// Entries of `data`, `graves` and `log`.
 std::vector<size_t> sizes(const store& s, vnode_id vnode) {
-  return {all_of(s, vnode).size(), due_entries_of(s, vnode).size(),
+  return {objects_in(s, vnode).size(), due_entries_of(s, vnode).size(),
           log_of(s, vnode, {1, 0, last_counter}).size() + log_of(s, vnode, {~0ULL, 0, last_counter}).size()};
 }
 

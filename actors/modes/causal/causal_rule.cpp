@@ -238,7 +238,7 @@ private:
 
   bool has_absent_owner() const {
     const auto& nodes = op_.replicas.nodes();
-    return std::any_of(nodes.begin(), nodes.end(), [this](node_id x) { return !context().peers[x].usable; });
+    return any_of(nodes, [this](node_id x) { return !context().peers[x].usable; });
   }
 
   /// A node that is cut off counts as up for a while. Once it has been asked for the dot, the write cannot go to
@@ -287,7 +287,7 @@ private:
     // A marked owner could lose the write in a power failure, and then serve without meeting the other zones.
     const auto& nodes = op_.replicas.nodes();
     auto is_remote = [this](node_id x) { return context().peers.distances().is_remote(x); };
-    if (met_cut_off_mark_ && std::any_of(nodes.begin(), nodes.end(), is_remote))
+    if (met_cut_off_mark_ && any_of(nodes, is_remote))
       return false;
     return op_.write.all_have_it() && !op_.is_outdated(context().peers.ring());
   }

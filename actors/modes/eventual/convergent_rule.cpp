@@ -198,8 +198,7 @@ private:
     if (!is_get()) {
       newest_read_ = protocol::newest_time(object);
       causes_ = convergent::causes_of(object).needed_before();
-      if (auto answers = op_.read.quorum().objects();
-          answers.size() > 1 && std::any_of(answers.begin(), answers.end(), convergent::may_have_runs))
+      if (auto answers = op_.read.quorum().objects(); answers.size() > 1 && any_of(answers, convergent::may_have_runs))
         return plan_write(convergent::with_pending_resets(object, answers), now_ms);
       return plan_write(object, now_ms);
     }
@@ -302,7 +301,7 @@ private:
   }
 
   bool has_rival_removal() const {
-    return std::any_of(counts_.removals.begin(), counts_.removals.end(), [this](const auto& entry) {
+    return any_of(counts_.removals, [this](const auto& entry) {
       auto held = entry.lock();
       const auto* x = held ? *held : nullptr;
       return x != nullptr && !x->answered && x->bucket->id == op_.bucket->id && x->request.key == request().key;

@@ -156,8 +156,7 @@ void replica_set::reply_failed(errc why, const protocol::shortfall& missing) {
   auto nodes = could_have_been_asked(missing);
   auto is_incomplete = [this](node_id node) { return said_incomplete(node); };
   // Refusals end a request before the other owners have had time to answer.
-  auto lacking =
-      missing_nodes(nodes, why != errc::no_quorum || std::none_of(nodes.begin(), nodes.end(), is_incomplete));
+  auto lacking = missing_nodes(nodes, why != errc::no_quorum || none_of(nodes, is_incomplete));
   auto detail = (lacking.empty() ? "" : ": " + lacking) + (refusal_.empty() ? "" : "; " + refusal_);
   auto needed = fmt::format("needed {}{}{}", missing.needed,
                             missing.local    ? " owners in this zone"
@@ -169,16 +168,14 @@ void replica_set::reply_failed(errc why, const protocol::shortfall& missing) {
   switch (why) {
   case errc::no_space:
   case errc::no_quorum: {
-    if (met_full_disk_ || std::any_of(nodes.begin(), nodes.end(), [this](node_id node) { return lacks_room(node); })) {
+    if (met_full_disk_ || any_of(nodes, [this](node_id node) { return lacks_room(node); })) {
       why = errc::no_space;
       text = fmt::format("{} ({}{})", in_words(why), needed, detail);
       break;
     }
-    auto able = std::count_if(nodes.begin(), nodes.end(),
-                              [&](node_id node) { return context().peers.reachable(node) && !is_incomplete(node); });
-    if (std::any_of(nodes.begin(), nodes.end(), [this](node_id node) {
-          return context().peers[node].usable && context().peers[node].overloaded();
-        }))
+    auto able = count_if(nodes, [&](node_id node) { return context().peers.reachable(node) && !is_incomplete(node); });
+    if (any_of(nodes,
+               [this](node_id node) { return context().peers[node].usable && context().peers[node].overloaded(); }))
       why = errc::busy;
     text = fmt::format("{}, reachable {}{}", needed, able, detail);
     break;

@@ -20,8 +20,7 @@ void write_phase::start(std::optional<node_id> answerer, bool needs_deadline) {
   any_time_ = again_ = false;
   auto owners = present_owners();
   // Fallbacks would keep the write for owners that cannot take it.
-  if (std::count_if(nodes.begin(), nodes.end(), [this](auto x) { return !op_.replicas.lacks_room(x); }) <
-      owners.required)
+  if (count_if(nodes, [this](auto x) { return !op_.replicas.lacks_room(x); }) < owners.required)
     return reply_failed(errc::no_space, {owners.required, 0, true, false});
   put_.emplace(owners, other_holders());
   if (context().env->any_time_is_taken())
@@ -183,8 +182,7 @@ bool write_phase::zone_suffices_without(node_id owner) const {
     return !peers.distances().is_remote(x) && peers.reachable(x) && !op_.replicas.lacks_room(x);
   };
   auto suffices = [&](const std::vector<node_id>& nodes, bool is_beside) {
-    return nodes.empty() ||
-           std::count_if(nodes.begin(), nodes.end(), is_near) >= op_.replicas.demand_on(nodes, is_beside).required;
+    return nodes.empty() || count_if(nodes, is_near) >= op_.replicas.demand_on(nodes, is_beside).required;
   };
   return suffices(peers.ring().owners_of(op_.partition, *op_.bucket), false) &&
          suffices(peers.ring().also_written(op_.partition, *op_.bucket), true);

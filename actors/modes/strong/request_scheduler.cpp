@@ -351,15 +351,14 @@ void request_scheduler::run_line(held_partition& x, bool on_lane) {
 bool request_scheduler::has_ready() const {
   if (transactions_.has_large_messages())
     return true;
-  if (std::any_of(held_.busy.begin(), held_.busy.end(), [this](const auto* x) { return may_step(*x, true); }))
+  if (any_of(held_.busy, [this](const auto* x) { return may_step(*x, true); }))
     return true;
   if (sliced_.empty() && waiting_.all_lines().empty())
     return false;
   auto now = context_.env().own_time();
   auto can_go_on = [&](const auto& x) { return may_resume(*x.second, now) || is_given_up(*x.second, now); };
   auto can_run = [&](const auto& line) { return may_run_line(*held_.find(line.first), false, now); };
-  return std::any_of(sliced_.all().begin(), sliced_.all().end(), can_go_on) ||
-         std::any_of(waiting_.all_lines().begin(), waiting_.all_lines().end(), can_run);
+  return any_of(sliced_.all(), can_go_on) || any_of(waiting_.all_lines(), can_run);
 }
 
 bool request_scheduler::may_resume(const running& x, lease_instant now) const {

@@ -32,7 +32,7 @@ void round_operation::next_round() {
   deadlines_ = {};
   auto& pieces = read_->pieces();
   open_pieces_ = pieces.size();
-  if (!std::all_of(pieces.begin(), pieces.end(), [this](piece& x) { return place(x); }))
+  if (!all_of(pieces, [this](piece& x) { return place(x); }))
     return use_locks();
   for (auto& x : parts_) {
     replica_op op;
@@ -159,7 +159,7 @@ bool round_operation::take_results(protocol::byte_reader& in, part& asked) {
 }
 
 bool round_operation::done() const {
-  return std::all_of(parts_.begin(), parts_.end(), [](const part& x) { return x.questions.empty(); });
+  return all_of(parts_, [](const part& x) { return x.questions.empty(); });
 }
 
 void round_operation::on_deadline() {

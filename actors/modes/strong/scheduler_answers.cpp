@@ -32,7 +32,7 @@ bool scheduler_answers::makes_progress(const waiting_request& x, lease_instant n
   if (waiting_.has_line(x.partition) && waiting_.first(x.partition).reason == wait_reason::eviction)
     return true;
   return waiting_.has_line(x.partition) && // Its line waits for a thread.
-         std::any_of(sliced_.all().begin(), sliced_.all().end(), [&](const auto& y) { return works(*y.second); });
+         any_of(sliced_.all(), [&](const auto& y) { return works(*y.second); });
 }
 
 void scheduler_answers::on_probe(size_t source, const replica_op& op, held_partition& x, lease_instant now,

@@ -70,8 +70,7 @@ bool sharding_service::has_work(const held_partition& x, lease_instant now) cons
 }
 
 bool sharding_service::has_work() const {
-  return std::any_of(led_.begin(), led_.end(),
-                     [this](vnode_id id) { return has_work(*held_.find(id), context_.env().own_time()); });
+  return any_of(led_, [this](vnode_id id) { return has_work(*held_.find(id), context_.env().own_time()); });
 }
 
 void sharding_service::go_on() {

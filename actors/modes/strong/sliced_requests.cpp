@@ -12,7 +12,7 @@ sliced_requests::~sliced_requests() {
 
 bool sliced_requests::has_room(bool for_script) const {
   auto is_of_its_kind = [for_script](const auto& x) { return (x.second->script != nullptr) == for_script; };
-  return static_cast<size_t>(std::count_if(paused_.begin(), paused_.end(), is_of_its_kind)) < paused_max;
+  return static_cast<size_t>(count_if(paused_, is_of_its_kind)) < paused_max;
 }
 
 const long_scripts::script* sliced_requests::script_in_the_way() const {

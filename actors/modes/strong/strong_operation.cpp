@@ -86,7 +86,7 @@ bool strong_operation::is_common_home_writable() const {
     return false;
   const auto& in_sync = found->second.in_sync;
   return in_sync.size() >= protocol::min_in_sync(ring, found->first) &&
-         std::all_of(in_sync.begin(), in_sync.end(), [this](node_id x) { return context_.peers.reachable(x); });
+         all_of(in_sync, [this](node_id x) { return context_.peers.reachable(x); });
 }
 
 /// A request that the common home has refused begins again at the partition of its first key, as do the next ones.
@@ -145,11 +145,10 @@ bool strong_operation::would_be_left_open(const protocol::strong::partition_role
   if (!request.needs_outcome || may_have_run())
     return false;
   auto stays = [this](node_id node) { return !context_.env->shared->awaited.locked()->stops(node); };
-  auto staying = static_cast<size_t>(std::count_if(known.in_sync.begin(), known.in_sync.end(), stays));
+  auto staying = static_cast<size_t>(count_if(known.in_sync, stays));
   const auto& ring = context_.peers.ring();
   auto stopping = context_.env->shared->awaited.locked()->still_stopping(context_.env->own_time());
-  auto may_rejoin =
-      std::any_of(stopping.begin(), stopping.end(), [&](node_id node) { return ring.holds(node, partition, *bucket); });
+  auto may_rejoin = any_of(stopping, [&](node_id node) { return ring.holds(node, partition, *bucket); });
   if ((staying == known.in_sync.size() && !may_rejoin) || pushes_back(request))
     return false;
   auto is_up = [&](node_id node) { return context_.peers[node].usable && stays(node); };

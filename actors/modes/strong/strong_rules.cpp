@@ -223,8 +223,7 @@ bool strong_rules::has_long_work() const {
   auto has_many_events = [](const held_partition* x) {
     return x->primary() != nullptr && x->primary()->untaken_events() >= many_events;
   };
-  return held_.unsealed_units >= many_units() ||
-         (options_.events != 0 && std::any_of(held_.busy.begin(), held_.busy.end(), has_many_events));
+  return held_.unsealed_units >= many_units() || (options_.events != 0 && any_of(held_.busy, has_many_events));
 }
 
 /// A purge goes first, because requests wait for it.
@@ -361,8 +360,8 @@ void strong_rules::publish_events(vnode_id id, protocol::strong::primary& primar
 
 bool strong_rules::owes_answers() const {
   return with_waiters_ > 0 || requests_.owes_answers() || announcer_.owes_answers() || round_reads_.owes_answers() ||
-         std::any_of(held_.busy.begin(), held_.busy.end(),
-                     [](const held_partition* x) { return x->primary() != nullptr && x->primary()->owes_answers(); });
+         any_of(held_.busy,
+                [](const held_partition* x) { return x->primary() != nullptr && x->primary()->owes_answers(); });
 }
 
 void strong_rules::compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) {

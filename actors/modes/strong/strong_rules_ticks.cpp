@@ -31,7 +31,7 @@ void strong_rules::find_partners() {
 /// These conditions change the roles of a partition without an event of its own.
 bool strong_rules::are_partners_well(lease_instant now) const {
   const auto& shared = context_.env().shared;
-  return !shared->disks.any_is_full() && std::all_of(partners_.begin(), partners_.end(), [&](node_id node) {
+  return !shared->disks.any_is_full() && all_of(partners_, [&](node_id node) {
     auto disk = shared->leases.sync_times_of(node);
     return shared->leases.may_count_on(node, now) && !shared->leases.leaves(node) &&
            shared->leases.pace_of(node).peer == protocol::peer_pace::quick && disk.held.count() == 0;

@@ -7,8 +7,7 @@ namespace crema {
 bool write_rounds::is_under_way() const {
   constexpr std::chrono::milliseconds round_max{10}; // The next round does not wait for a longer one.
   return context_.env().own_time() < began_ + round_max &&
-         std::any_of(held_.busy.begin(), held_.busy.end(),
-                     [](const held_partition* x) { return x->in_round && x->partition->awaits_others(); });
+         any_of(held_.busy, [](const held_partition* x) { return x->in_round && x->partition->awaits_others(); });
 }
 
 void write_rounds::collect() {
@@ -55,8 +54,7 @@ bool write_rounds::wants_disk() const {
 }
 
 bool write_rounds::has_unsynced() const {
-  return std::any_of(held_.busy.begin(), held_.busy.end(),
-                     [](const held_partition* x) { return x->partition->wants_disk(); });
+  return any_of(held_.busy, [](const held_partition* x) { return x->partition->wants_disk(); });
 }
 
 void write_rounds::on_sync() {

@@ -99,9 +99,8 @@ result<bool> s3_lock::acquire() {
     CREMA_CHECK(client_.remove(lock_path(own_name(0))));
     if (!first_rivals)
       first_rivals = rivals;
-    if (kind_ != kind::read && std::any_of(rivals.begin(), rivals.end(), [&first_rivals](const auto& x) {
-          return is_renewal(x) && !contains(*first_rivals, x);
-        }))
+    if (kind_ != kind::read &&
+        any_of(rivals, [&first_rivals](const auto& x) { return is_renewal(x) && !contains(*first_rivals, x); }))
       break;
     std::this_thread::sleep_for(std::chrono::milliseconds{200 + random() % 800});
   }
@@ -140,9 +139,8 @@ result<void> s3_lock::renew() {
   CREMA_TRY(auto locks, renewer_.list(locks_folder));
   // Within the lease, a rival has seen this lock and will withdraw. After it, a rival may be about to remove the lock.
   auto has_lapsed = time_since_boot() >= safe_until_.load();
-  is_lost_ =
-      std::none_of(locks.begin(), locks.end(), [&former](const auto& x) { return x.name == former; }) ||
-      (has_lapsed && std::any_of(locks.begin(), locks.end(), [this](const auto& x) { return conflicts_with(x.name); }));
+  is_lost_ = none_of(locks, [&former](const auto& x) { return x.name == former; }) ||
+             (has_lapsed && any_of(locks, [this](const auto& x) { return conflicts_with(x.name); }));
   safe_until_ = is_lost_ ? std::chrono::seconds{0} : begun + lock_safe_time;
   if (is_lost_)
     return lost;

@@ -40,13 +40,13 @@ std::string first_of(std::initializer_list<std::string> values) {
 }
 
 bool has_only(std::string_view text, std::string_view signs) {
-  return std::all_of(text.begin(), text.end(), [signs](unsigned char c) {
+  return all_of(text, [signs](unsigned char c) {
     return std::isalnum(c) != 0 || signs.find(static_cast<char>(c)) != std::string_view::npos;
   });
 }
 
 bool has_control_character(std::string_view text) {
-  return std::any_of(text.begin(), text.end(), [](unsigned char c) { return std::iscntrl(c) != 0; });
+  return any_of(text, [](unsigned char c) { return std::iscntrl(c) != 0; });
 }
 
 /// The indented lines after "s3 =" get names such as "s3.endpoint_url".

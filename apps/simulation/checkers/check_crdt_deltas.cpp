@@ -52,7 +52,7 @@ uint64_t latest_time_ms(const evidence& e, const key_model& k, sim_time at) {
 
 /// True if a deadline has passed that the item may have had.
 bool may_have_ended(const evidence& e, const key_model& k, const crdt_state::cell& x, sim_time at) {
-  return std::any_of(k.writes.begin(), k.writes.end(), [&](const write_record& w) {
+  return any_of(k.writes, [&](const write_record& w) {
     auto expiry = w.delta->expiry();
     auto deadline = static_cast<uint64_t>(expiry.value);
     return w.at <= at && deadline != 0 && deadline <= latest_time_ms(e, k, at) &&
@@ -61,7 +61,7 @@ bool may_have_ended(const evidence& e, const key_model& k, const crdt_state::cel
 }
 
 bool repeats_reset(const key_model& k, const write_record& w, const crdt_state::item& name, const crdt_state::run& x) {
-  return std::any_of(k.writes.begin(), k.writes.end(), [&](const write_record& other) {
+  return any_of(k.writes, [&](const write_record& other) {
     auto found = other.delta->runs.find(name);
     return other.at <= w.at && other.id != w.id && found != other.delta->runs.end() && found->second.reset == x.reset;
   });

@@ -74,7 +74,7 @@ public:
   std::optional<violation> check_content() const {
     auto state = state_of_dots(e_, k_, context_, op_.completed);
     auto sets_expiry = [](const write_record& w) { return w.delta->expiry().time != 0; };
-    if (op_.has_wider_context && (!state.runs.empty() || std::any_of(k_.writes.begin(), k_.writes.end(), sets_expiry)))
+    if (op_.has_wider_context && (!state.runs.empty() || any_of(k_.writes, sets_expiry)))
       return std::nullopt;
     std::optional<violation> closest;
     auto fits = [&](const crdt_view& view) {
@@ -94,7 +94,7 @@ private:
   bool may_be_in_digest(const write_record& w) const {
     auto state = state_of_dots(e_, k_, context_, op_.completed);
     auto is_undone = [this](const crdt_state::item& name, uint64_t increment) {
-      return std::any_of(k_.writes.begin(), k_.writes.end(), [&](const write_record& x) {
+      return any_of(k_.writes, [&](const write_record& x) {
         auto run = x.delta->runs.find(name);
         return x.at <= op_.completed &&
                (increment == 0 ? x.delta->removes(name) : run != x.delta->runs.end() && run->second.reset >= increment);

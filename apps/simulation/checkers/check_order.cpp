@@ -63,14 +63,13 @@ bool follows(const evidence& e, const key_model& k, const operation& read, const
   if (e.bucket(k.bucket).conflict == conflict_rule::lww && !shown.empty())
     return !shown.front()->is_older(w);
   auto before = [&](const write_record* x) { return w.replaces.contains(x->id); };
-  if (std::any_of(shown.begin(), shown.end(), before))
+  if (any_of(shown, before))
     return false;
   auto it = [&](const write_record* x) { return x == &w; };
-  if (std::any_of(shown.begin(), shown.end(), it) || w.expires_at != 0)
+  if (any_of(shown, it) || w.expires_at != 0)
     return true;
   if (e.bucket(k.bucket).conflict == conflict_rule::siblings)
-    return std::any_of(w.replaced_by.begin(), w.replaced_by.end(),
-                       [&](size_t i) { return k.writes[i].at <= read.completed; });
+    return any_of(w.replaced_by, [&](size_t i) { return k.writes[i].at <= read.completed; });
   return may_leave_nothing(k, w, read.completed);
 }
 

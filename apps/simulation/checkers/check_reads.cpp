@@ -51,7 +51,7 @@ public:
     auto explains = [&](const write_record& w) {
       return !w.is_older(*floor) && w.at <= read_.completed && !w.remove && !clock_.gone_for_sure(w);
     };
-    if (floor != nullptr && std::none_of(k_.writes.begin(), k_.writes.end(), explains))
+    if (floor != nullptr && none_of(k_.writes, explains))
       report("nothing resurrected",
              fmt::format("it says that there is a value, and must not miss {}", name_of(*floor, e_)));
   }
@@ -94,7 +94,7 @@ private:
     auto explains = [&](const write_record& w) {
       return !w.is_older(*floor) && w.at <= read_.completed && (w.remove || may_be_gone(w));
     };
-    if (std::none_of(k_.writes.begin(), k_.writes.end(), explains))
+    if (none_of(k_.writes, explains))
       report(missing(),
              fmt::format("it returned nothing, but must not miss {}: {}", name_of(*floor, e_), acknowledged()));
   }

@@ -165,8 +165,7 @@ private:
       if (!at_begin_[i][first + w])
         continue;
       const auto& x = k.writes[w];
-      auto there = lww ? std::any_of(shown.begin(), shown.end(), [&](size_t s) { return !k.writes[s].is_older(x); })
-                       : op.context.contains(x.id);
+      auto there = lww ? any_of(shown, [&](size_t s) { return !k.writes[s].is_older(x); }) : op.context.contains(x.id);
       if (there || is_lost(x) || (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
           is_forgotten(k, w, op) || (lww && lost_to_one_that_is_gone(k, x, i)))
         continue;

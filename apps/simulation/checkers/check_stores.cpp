@@ -102,8 +102,7 @@ private:
            (w.expires_at != 0 && x.value.empty() && x.expires_at == 1);
   }
   static bool same_content(const protocol::siblings_object& x, const write_record& w) {
-    return std::any_of(x.siblings.begin(), x.siblings.end(),
-                       [&](const auto& s) { return s.id == w.id && s.time == w.time && has_value_of(s, w); });
+    return any_of(x.siblings, [&](const auto& s) { return s.id == w.id && s.time == w.time && has_value_of(s, w); });
   }
   /// Nothing may be left of it: it is a tombstone, or it expires (the wall clocks may differ, so no matter when).
   static bool may_be_cleaned(const write_record& w) { return w.remove || w.expires_at != 0; }
@@ -280,8 +279,8 @@ bool has_tombstone(std::string_view object, const protocol::dot_clock& known, ui
     return false;
   if (x->siblings.empty())
     return known.covers(x->seen);
-  return std::any_of(x->siblings.begin(), x->siblings.end(),
-                     [&](const auto& s) { return protocol::expired(s.expires_at, now_ms) && known.contains(s.id); });
+  return any_of(x->siblings,
+                [&](const auto& s) { return protocol::expired(s.expires_at, now_ms) && known.contains(s.id); });
 }
 
 } // namespace
@@ -330,9 +329,7 @@ void check_remains(const evidence& e, size_t node, const storage::store& store, 
 
 void check_dropped(const evidence& e, size_t node, const storage::store& store,
                    const std::vector<protocol::bucket>& present, findings& out) {
-  auto there = [&present](bucket_id id) {
-    return std::any_of(present.begin(), present.end(), [id](const auto& b) { return b.id == id; });
-  };
+  auto there = [&present](bucket_id id) { return any_of(present, [id](const auto& b) { return b.id == id; }); };
   auto left = [&](vnode_id vnode, const std::string& what) {
     out.push_back({"dropped buckets are gone",
                    fmt::format("{} holds {} of {} partition {}", e.cluster.nodes[node].name, what,

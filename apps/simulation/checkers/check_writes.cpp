@@ -22,8 +22,7 @@ void check_read_first(const evidence& e, const key_model& k, findings& out) {
       if (earlier.remove || clock.may_be_gone(earlier) || k.writes[a.write].replaces.contains(earlier.id) ||
           !must_see(e, k, e.operations[b.operation], op))
         continue;
-      auto replaced = std::any_of(earlier.replaced_by.begin(), earlier.replaced_by.end(),
-                                  [&](size_t j) { return k.writes[j].at <= op.completed; });
+      auto replaced = any_of(earlier.replaced_by, [&](size_t j) { return k.writes[j].at <= op.completed; });
       if (!replaced)
         out.push_back({"quorum reads see acknowledged writes",
                        fmt::format("{}: its read missed {}, which it does not replace: {}", describe(op, e.cluster),
@@ -57,9 +56,8 @@ public:
 
   void run() {
     // A remove has no name: of several at the same time nobody knows which one is this request's.
-    auto removes = std::count_if(k_.writes.begin(), k_.writes.end(), [this](const write_record& w) {
-      return w.remove && w.at >= op_.invoked && w.at <= op_.completed;
-    });
+    auto removes = count_if(
+        k_.writes, [this](const write_record& w) { return w.remove && w.at >= op_.invoked && w.at <= op_.completed; });
     if (own_.remove && removes > 1)
       return;
     if (op_.existed && !op_.request.seen.of_key.empty())

@@ -50,13 +50,13 @@ bool has_crdt_remains(std::string_view object, const protocol::dot_clock& clock,
     return deadline != 0 && static_cast<uint64_t>(deadline) < now_ms + soon_ms;
   };
   auto deadlines = written_deadlines(x);
-  if (!deadlines.empty() && std::all_of(deadlines.begin(), deadlines.end(), is_soon))
+  if (!deadlines.empty() && all_of(deadlines, is_soon))
     return true;
   for (const auto& [name, item] : items_of(x))
     if (deadlines.empty() && is_soon(item.copy.second))
       return true;
-  if (std::any_of(x.runs.begin(), x.runs.end(), [](const auto& run) { return !run.second.is_live(); }) ||
-      std::any_of(x.seen_in.begin(), x.seen_in.end(), [&](const auto& slot) { return clock.covers(slot.second); }))
+  if (any_of(x.runs, [](const auto& run) { return !run.second.is_live(); }) ||
+      any_of(x.seen_in, [&](const auto& slot) { return clock.covers(slot.second); }))
     return true;
   // The expiry of an empty key is purged only when that write has arrived or been given up.
   auto names_lost_write = !x.seen_in.empty() || !clock.covers(x.seen);

@@ -102,27 +102,25 @@ private:
       return all.merge(value) && !all.add(x.adds);
     }
     auto fields = commands::plain_collection::decode(value).members;
-    return std::any_of(fields.begin(), fields.end(), [&x](const auto& field) { return field.name == x.adds; });
+    return any_of(fields, [&x](const auto& field) { return field.name == x.adds; });
   }
 
   bool is_removed(const story_write& x) const {
-    return std::any_of(writes_.begin(), writes_.end(), [&](const story_write& w) {
+    return any_of(writes_, [&](const story_write& w) {
       auto was_shown = is_counter() ? (w.removed & std::stoll(x.adds)) != 0 : w.removed == 1 && w.removes == x.adds;
       return was_shown && has_received(read_, w);
     });
   }
 
   bool may_be_removed(const story_write& x) const {
-    return std::any_of(writes_.begin(), writes_.end(), [&x](const story_write& w) {
-      return (w.removes == "" || w.removes == x.adds) && !w.precedes(x);
-    });
+    return any_of(writes_,
+                  [&x](const story_write& w) { return (w.removes == "" || w.removes == x.adds) && !w.precedes(x); });
   }
 
   /// Earlier expiries do not concern a write that had received them all, and was shown no deadline.
   uint64_t first_deadline_of(const story_write& x) const {
-    auto is_fresh = x.promised == no_deadline && std::all_of(expiries_.begin(), expiries_.end(), [&](const auto& w) {
-                      return has_received(*x.op, w) || x.precedes(w);
-                    });
+    auto is_fresh = x.promised == no_deadline &&
+                    all_of(expiries_, [&](const auto& w) { return has_received(*x.op, w) || x.precedes(w); });
     auto first = no_deadline;
     for (const auto& w : expiries_)
       if (w.latest > x.op->wall_invoked && (!is_fresh || x.precedes(w)))
@@ -147,8 +145,7 @@ private:
 
   /// The total of a concurrent increment can include this one, and reach a replica before the expiry that came with it.
   bool may_outrun_its_expiry(const story_write& x) const {
-    return is_counter() && x.latest != 0 && !has_received(read_, x) &&
-           std::any_of(writes_.begin(), writes_.end(), [&](const story_write& w) {
+    return is_counter() && x.latest != 0 && !has_received(read_, x) && any_of(writes_, [&](const story_write& w) {
              return w.op != x.op && !w.adds.empty() && !w.precedes(x) && !has_received(*w.op, x);
            });
   }
@@ -167,7 +164,7 @@ private:
 
   /// An increment that is under way from before a deadline until a new expiry carries its total over.
   bool has_increment_between(uint64_t deadline, const story_write& expiry) const {
-    return is_counter() && std::any_of(writes_.begin(), writes_.end(), [&](const story_write& w) {
+    return is_counter() && any_of(writes_, [&](const story_write& w) {
              return !w.adds.empty() && w.op->wall_invoked <= deadline && !w.precedes(expiry);
            });
   }

@@ -99,9 +99,7 @@ bool has_fitting_view(const crdt_state& state, const evidence& e, const operatio
     for (const auto& [cohort, names] : doubtful)
       if ((choice >> bit++ & 1) != 0)
         expired.insert(names.begin(), names.end());
-    if (std::any_of(open.begin(), open.end(), [&](int64_t deadline) {
-          return fits(crdt_view{state, expired, deadline});
-        }))
+    if (any_of(open, [&](int64_t deadline) { return fits(crdt_view{state, expired, deadline}); }))
       return true;
   }
   return false;

@@ -20,9 +20,8 @@ std::string fault_of_read(const std::vector<const flush_step*>& flushes, const f
     return x != &write && !ends_before(*x, write) && !ends_before(read, *x);
   };
   if (sees)
-    return std::any_of(flushes.begin(), flushes.end(), is_between) ? "sees the flushed key" : "";
-  auto is_lost =
-      &write == &read || (ends_before(write, read) && std::none_of(flushes.begin(), flushes.end(), may_be_between));
+    return any_of(flushes, is_between) ? "sees the flushed key" : "";
+  auto is_lost = &write == &read || (ends_before(write, read) && none_of(flushes, may_be_between));
   return is_lost ? "misses the key" : "";
 }
 

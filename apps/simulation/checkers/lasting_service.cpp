@@ -13,7 +13,7 @@ using standing = node_facts::standing;
 
 template <class Items, class Predicate>
 size_t count_of(const Items& items, Predicate holds) {
-  return static_cast<size_t>(std::count_if(items.begin(), items.end(), holds));
+  return static_cast<size_t>(count_if(items, holds));
 }
 
 bool is_counted(const node_facts& x) {
@@ -124,7 +124,7 @@ bool has_nodes_for_job(const situation& s) {
     }
     return promise_of(s, partition).catches_up;
   };
-  return count_of(s.nodes, is_missed) == 0 && std::all_of(s.partitions.begin(), s.partitions.end(), can_move);
+  return count_of(s.nodes, is_missed) == 0 && all_of(s.partitions, can_move);
 }
 
 } // namespace

@@ -109,8 +109,7 @@ private:
         continue;
       auto first_rounds = requests.edges(n);
       for (auto a : first_rounds)
-        if (std::any_of(writes_of[a].begin(), writes_of[a].end(),
-                        [&](size_t first) { return first < n && written(first).is_older(*met); }))
+        if (any_of(writes_of[a], [&](size_t first) { return first < n && written(first).is_older(*met); }))
           requests.add(n, asked_.size() + a);
     }
   }

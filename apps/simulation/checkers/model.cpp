@@ -167,7 +167,7 @@ std::string difference(const operation& op, const write_record& w, conflict_rule
 } // namespace
 
 bool may_leave_nothing(const key_model& k, const write_record& w, sim_time until) {
-  return std::any_of(k.writes.begin(), k.writes.end(), [&](const write_record& x) {
+  return any_of(k.writes, [&](const write_record& x) {
     return !x.is_older(w) && x.at <= until && (x.remove || x.expires_at != 0);
   });
 }
@@ -184,7 +184,7 @@ namespace {
 
 /// Was there a reason to write `first` once more, as `second`: a write that was there, and newer?
 bool beaten_between(const key_model& k, const write_record& first, const write_record& second) {
-  return std::any_of(k.writes.begin(), k.writes.end(), [&](const write_record& w) {
+  return any_of(k.writes, [&](const write_record& w) {
     return w.at <= second.at && first.is_older(w) && w.time < second.time && w.id != second.id;
   });
 }
@@ -317,9 +317,8 @@ std::vector<world::ownership> known_between(const key_model& k, sim_time from, s
 } // namespace
 
 bool key_model::changed_owners(sim_time from, sim_time to) const {
-  return std::any_of(ownerships.begin(), ownerships.end(), [&](const auto& x) {
-    return x.since > sim_time{} && x.since > from - behind_max && x.since <= to;
-  });
+  return any_of(ownerships,
+                [&](const auto& x) { return x.since > sim_time{} && x.since > from - behind_max && x.since <= to; });
 }
 
 std::optional<protocol::quorums> key_model::numbers(const config::bucket_config& b, sim_time from, sim_time to) const {
@@ -327,14 +326,14 @@ std::optional<protocol::quorums> key_model::numbers(const config::bucket_config&
     return protocol::quorums{static_cast<uint32_t>(owners.size()), b.r, b.w};
   auto known = known_between(*this, from, to);
   auto other = [&](const auto& x) { return x.numbers != known.front().numbers; };
-  if (known.empty() || std::any_of(known.begin(), known.end(), other))
+  if (known.empty() || any_of(known, other))
     return std::nullopt;
   return known.front().numbers;
 }
 
 bool key_model::was_changing(sim_time from, sim_time to) const {
   auto known = known_between(*this, from, to);
-  return std::any_of(known.begin(), known.end(), [](const auto& x) { return !x.others.empty(); });
+  return any_of(known, [](const auto& x) { return !x.others.empty(); });
 }
 
 bool key_model::was_held_by(size_t node, sim_time from, sim_time to) const {
@@ -342,7 +341,7 @@ bool key_model::was_held_by(size_t node, sim_time from, sim_time to) const {
   if (ownerships.empty())
     return in(owners);
   auto known = known_between(*this, from, to);
-  return std::any_of(known.begin(), known.end(), [&](const auto& x) { return in(x.owners) || in(x.others); });
+  return any_of(known, [&](const auto& x) { return in(x.owners) || in(x.others); });
 }
 
 bool carried_over(const evidence& e, const key_model& k, const operation& earlier, const operation& later,
@@ -354,7 +353,7 @@ bool carried_over(const evidence& e, const key_model& k, const operation& earlie
     return false;
   auto known = known_between(k, earlier.invoked, later.completed);
   if (!quorums_overlap(e.bucket(k.bucket), *b) && // Such a bucket moves without its vacated owners (rule V3).
-      std::any_of(known.begin(), known.end(), [](const auto& x) { return x.has_vacated; }))
+      any_of(known, [](const auto& x) { return x.has_vacated; }))
     return false;
   // What W owners had before it began, each new owner has. Later, somebody may still read fewer than R from those
   // before, whom nobody writes to any more.

@@ -20,7 +20,7 @@ void check_stores_after_pages(world& w, run_checks& checks) {
   constexpr size_t checks_max = 40; // Each check reads the whole history.
   w.on_page([&w, &checks, count = size_t{0}](size_t node, const page_message& page) mutable {
     auto may_be_read_repair = page.keys.size() == 1;
-    if (may_be_read_repair || std::none_of(page.keys.begin(), page.keys.end(), shows_deletion) || ++count > checks_max)
+    if (may_be_read_repair || none_of(page.keys, shows_deletion) || ++count > checks_max)
       return;
     w.after(std::chrono::milliseconds{1}, [&w, &checks, node] {
       if (auto store = w.store(node))

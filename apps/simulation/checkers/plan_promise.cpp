@@ -11,9 +11,9 @@ namespace crema::simulation {
 namespace {
 
 bool some_disk_has(const store_list& stores, const lasting_write& x) {
-  return std::any_of(stores.begin(), stores.end(), [&x](const auto& store) {
+  return any_of(stores, [&x](const auto& store) {
     auto vnodes = vnodes_of(*store);
-    return std::any_of(vnodes.begin(), vnodes.end(), [&](const stored_vnode& v) {
+    return any_of(vnodes, [&](const stored_vnode& v) {
       return v.id.bucket == x.bucket && store->get(v.place, x.key).object.has_value();
     });
   });

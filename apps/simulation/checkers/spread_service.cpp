@@ -15,7 +15,7 @@ void check_primaries_stay_spread(world& w, size_t node) {
     const auto& ring = w.newest_ring();
     protocol::strong::primary_spread spread;
     spread.on_ring(ring, true, {});
-    return std::all_of(ring.roles.begin(), ring.roles.end(), [&spread](const auto& x) {
+    return all_of(ring.roles, [&spread](const auto& x) {
       return spread.assigned(x.first, x.second.primary, {}).value_or(x.second.primary) == x.second.primary;
     });
   };

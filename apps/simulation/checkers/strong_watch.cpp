@@ -18,8 +18,7 @@ namespace crema::simulation {
 namespace {
 
 bool has_lost_disk(const fault_log& faults, size_t node) {
-  return std::any_of(faults.losses.begin(), faults.losses.end(),
-                     [node](const auto& x) { return x.node == node && x.whole_disk; });
+  return any_of(faults.losses, [node](const auto& x) { return x.node == node && x.whole_disk; });
 }
 
 std::string name_of(const world& w, vnode_id vnode) {
@@ -93,9 +92,8 @@ void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std
     wanted = std::min(wanted, protocol::min_in_sync(*known.ring, place_in(*known.ring, bucket, key)));
   size_t copies = 0;
   for (size_t n = 0; n < w.nodes() && copies < wanted; ++n) {
-    auto has_crashed = std::any_of(faults.losses.begin(), faults.losses.end(), [&](const auto& x) {
-      return x.node == n && x.at + std::chrono::seconds{30} > w.now();
-    });
+    auto has_crashed =
+        any_of(faults.losses, [&](const auto& x) { return x.node == n && x.at + std::chrono::seconds{30} > w.now(); });
     auto stored = stored_string(*w.store(n), vnode, key) + (now != vnode ? stored_string(*w.store(n), now, key) : "");
     copies += has_crashed || stored.find(element + ",") != std::string::npos ? 1 : 0;
   }
@@ -114,8 +112,7 @@ void check_expiry_is_stored(world& w, bucket_id bucket, const std::string& key, 
     return node < w.nodes() && w.running(node) && stored_next_deadline(*w.store(node), vnode, key) == deadline;
   };
   const auto& roles = ring.roles.at(vnode);
-  if (!roles.unsure() && !roles.in_sync.empty() &&
-      std::all_of(roles.in_sync.begin(), roles.in_sync.end(), still_awaits))
+  if (!roles.unsure() && !roles.in_sync.empty() && all_of(roles.in_sync, still_awaits))
     w.report({"expired fields stay expired",
               fmt::format("a field of {} was seen expired, and no owner has stored that", key), w.now()});
 }
@@ -136,7 +133,7 @@ std::optional<sim_time> may_forget_from(const world& w, const fault_log& faults,
         continue;
       for (const auto& [vnode, roles] : known->ring->roles)
         if (vnode.bucket == place_in(*known->ring, bucket, {}).bucket && known->since < loss->at + doubted_for &&
-            std::all_of(roles.in_sync.begin(), roles.in_sync.end(), has_crashed))
+            all_of(roles.in_sync, has_crashed))
           return loss->at;
     }
   }

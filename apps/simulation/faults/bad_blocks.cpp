@@ -92,7 +92,7 @@ private:
       points.add(protocol::all_points(protocol::key_tag));
     auto roles = ring.roles.find(x.id);
     auto owners = ring.owners_of(x.id.partition, bucket);
-    return std::any_of(owners.begin(), owners.end(), [&](node_id id) {
+    return any_of(owners, [&](node_id id) {
       auto other = w_.index_of(id);
       if (other == node_ || !how_.is_safe(other) || !w_.is_named(other) ||
           (bucket.has_primaries() && (roles == ring.roles.end() || roles->second.in_sync.count(id) == 0)))

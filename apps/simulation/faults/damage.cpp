@@ -41,8 +41,7 @@ std::optional<std::string> rotten(const std::string& object) {
     return protocol::encode_lww(*x);
   }
   auto x = protocol::decode_siblings(object);
-  if (!x || x->siblings.empty() ||
-      std::any_of(x->siblings.begin(), x->siblings.end(), [](const auto& s) { return s.expires_at != 0; }))
+  if (!x || x->siblings.empty() || any_of(x->siblings, [](const auto& s) { return s.expires_at != 0; }))
     return std::nullopt;
   x->siblings.front().value = "rotten";
   return protocol::encode_siblings(*x);
@@ -107,7 +106,7 @@ std::map<vnode_id, placed_records> damage_strong_partitions(world& w, random_str
       return stored_next_deadline(*store, id, x.first.second) != 0;
     };
     if (records.empty() || roles.in_sync.size() < 2 || w.newest_ring().find_bucket(vnode.bucket)->maxmemory != 0 ||
-        std::any_of(records.begin(), records.end(), expires) || !random.one_in(3))
+        any_of(records, expires) || !random.one_in(3))
       continue;
     if (has_garbage_pages(records, vnode))
       continue; // The primary is about to free these pages.

@@ -22,8 +22,7 @@ sim_time fault_log::paused(size_t node, sim_time from, sim_time to) const {
 }
 
 bool fault_log::clock_changed(size_t node, sim_time from, sim_time to) const {
-  return std::any_of(jumps.begin(), jumps.end(),
-                     [&](const jump& j) { return j.node == node && j.at >= from && j.at <= to; });
+  return any_of(jumps, [&](const jump& j) { return j.node == node && j.at >= from && j.at <= to; });
 }
 
 uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {

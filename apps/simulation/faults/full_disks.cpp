@@ -57,7 +57,7 @@ bool adds_data(const client_request& request) {
     const auto* command = commands::data_commands().find_for(x);
     return command != nullptr && command->adds_data();
   };
-  return !is_put_back(asked) && std::any_of(asked.commands.begin(), asked.commands.end(), adds);
+  return !is_put_back(asked) && any_of(asked.commands, adds);
 }
 
 /// A transaction whose watched key has changed replies nil.

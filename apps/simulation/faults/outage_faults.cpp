@@ -68,7 +68,7 @@ private:
   /// All or most data directories are copied to new disks, once in a run. No disk is lost in such a run.
   void move_disks() {
     const auto& losses = s_.log.losses;
-    auto lost_a_disk = std::any_of(losses.begin(), losses.end(), [](const auto& x) { return x.whole_disk; });
+    auto lost_a_disk = any_of(losses, [](const auto& x) { return x.whole_disk; });
     if (moved_ || lost_a_disk || s_.began_without || s_.w.mixes_versions())
       return;
     moved_ = true;

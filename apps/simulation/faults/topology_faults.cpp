@@ -282,19 +282,17 @@ std::optional<protocol::topology_change> fault_scene::random_bucket() {
 std::optional<protocol::create_bucket> fault_scene::random_creation(const std::string& name) {
   constexpr bucket_id made_max = 6; // In all.
   const auto& ring = w.newest_ring();
-  auto stay = static_cast<size_t>(
-      std::count_if(ring.members.begin(), ring.members.end(), [](const auto& m) { return m.stays(); }));
+  auto stay = static_cast<size_t>(count_if(ring.members, [](const auto& m) { return m.stays(); }));
   const auto& all = w.cluster().buckets;
   auto is_made = [](const auto& b) { return b.id >= protocol::ring::first_of_run_time && !b.predecessor; };
-  if (std::count_if(all.begin(), all.end(), is_made) >= made_max || stay < 2)
+  if (count_if(all, is_made) >= made_max || stay < 2)
     return std::nullopt;
   protocol::create_bucket change;
   change.name = name;
   if (random.one_in(2))
     change.db = static_cast<uint16_t>(100 + name.size());
   change.conflict = random.one_in(2) ? conflict_rule::lww : conflict_rule::siblings;
-  if (std::any_of(ring.buckets.begin(), ring.buckets.end(), [](const auto& b) { return b.is_convergent(); }) &&
-      random.one_in(3))
+  if (any_of(ring.buckets, [](const auto& b) { return b.is_convergent(); }) && random.one_in(3))
     change.conflict = conflict_rule::crdt;
   change.settings = random_settings(random.one_in(4) ? stay : std::min<size_t>(stay, 3), random.one_in(4));
   change.settings.sloppy = random.one_in(2);
@@ -341,7 +339,7 @@ std::optional<protocol::topology_change> fault_scene::add_due(const std::vector<
 uint32_t fault_scene::staying_without_dead() const {
   const auto& members = w.newest_ring().members;
   auto stays = [this](const auto& m) { return m.stays() && m.name != w.cluster().nodes[*dead].name; };
-  return static_cast<uint32_t>(std::count_if(members.begin(), members.end(), stays));
+  return static_cast<uint32_t>(count_if(members, stays));
 }
 
 bool fault_scene::too_few_without_dead() const { return staying_without_dead() < owners_max(); }
@@ -396,8 +394,7 @@ void fault_scene::retire(size_t n) {
 
 void fault_scene::give_up_lost_copy() {
   const auto& ring = w.newest_ring();
-  auto lost = std::any_of(ring.buckets.begin(), ring.buckets.end(),
-                          [&](const auto& b) { return protocol::lost_last_copy(ring, b.id).has_value(); });
+  auto lost = any_of(ring.buckets, [&](const auto& b) { return protocol::lost_last_copy(ring, b.id).has_value(); });
   constexpr int patience = 10; // It goes on by itself if it was given a backup.
   without_last_copy_ = lost && !dead ? without_last_copy_ + 1 : 0;
   if (without_last_copy_ <= patience)
@@ -455,8 +452,7 @@ std::string fault_scene::settle() {
     return name(*dead) + " is dead for good";
   if (without_last_copy_ > 0)
     return "the last copy of a strong partition is lost";
-  if (ring.joint() || !ring.former.empty() ||
-      std::any_of(ring.members.begin(), ring.members.end(), [](const auto& m) { return !m.stays(); }))
+  if (ring.joint() || !ring.former.empty() || any_of(ring.members, [](const auto& m) { return !m.stays(); }))
     return "epoch " + std::to_string(ring.epoch) + " is not settled";
   for (size_t n = 0; n < w.nodes(); ++n)
     if (w.member(n) && (!w.running(n) || w.epoch(n) != ring.epoch))

@@ -55,7 +55,7 @@ void read_beside_local_quorum(world& w, site_clients& clients) {
   auto has_spare_owner = [&site](const protocol::bucket& b) {
     return !b.has_primaries() && std::min<size_t>(b.zones.n_per_zone, site.size()) >= 3;
   };
-  if (std::none_of(buckets.begin(), buckets.end(), has_spare_owner))
+  if (none_of(buckets, has_spare_owner))
     return;
   w.trace("drill: only a local quorum has the writes");
   auto ahead = bare_majority_of(site);

@@ -128,7 +128,7 @@ private:
       // Either set of owners of a moving strong partition may have been its only one in sync.
       for (const auto& set : partition.sets)
         if (has_lost && partition.has_primary &&
-            std::all_of(set.nodes.begin(), set.nodes.end(), [&](size_t n) { return partition.harmed.count(n) > 0; }))
+            all_of(set.nodes, [&](size_t n) { return partition.harmed.count(n) > 0; }))
           for (size_t n = 0; n < w_.nodes(); ++n)
             partition.harmed.insert(n);
       if (has_lost)
@@ -171,7 +171,7 @@ private:
       // A new plan can leave a strong partition on the next owners of the plan before it.
       if (auto roles = ring.roles.find({b.id, p}); roles != ring.roles.end()) {
         std::vector<node_id> holders{roles->second.in_sync.begin(), roles->second.in_sync.end()};
-        if (std::none_of(holders.begin(), holders.end(), [&](node_id id) { return ring.holds(id, p, b); }))
+        if (none_of(holders, [&](node_id id) { return ring.holds(id, p, b); }))
           x.sets.push_back(set_of(holders, b, b.present()));
       }
       for (size_t n = 0; n < w_.nodes(); ++n)
@@ -179,8 +179,7 @@ private:
           x.behind.insert(n);
       // A primary can go on alone while a backup restarts, and fail before that backup has caught up.
       const auto& owners = x.sets.front().nodes;
-      if (std::any_of(owners.begin(), owners.end(),
-                      [this](size_t n) { return just_away_.count(n) > 0 && !now_.nodes[n].is_able; }))
+      if (any_of(owners, [this](size_t n) { return just_away_.count(n) > 0 && !now_.nodes[n].is_able; }))
         x.behind.insert(just_away_.begin(), just_away_.end());
     }
   }
@@ -199,7 +198,7 @@ private:
                std::includes(keys.begin(), keys.end(), wanted[i].begin(), wanted[i].end());
       };
       auto owners = b.has_primaries() ? ring.holders_of(p, b) : ring.owners_of(p, b);
-      seen[i].copies = static_cast<size_t>(std::count_if(owners.begin(), owners.end(), has_copy));
+      seen[i].copies = static_cast<size_t>(count_if(owners, has_copy));
     }
   }
 

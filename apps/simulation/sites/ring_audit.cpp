@@ -39,9 +39,8 @@ zone_counts count_by_zone(const protocol::ring& ring, const std::vector<node_id>
 std::string fault_of_row(const protocol::ring& ring, const std::vector<node_id>& row, const protocol::quorums& x,
                          bool is_kept) {
   // After the removal of a member, only absent ones may be left for a place.
-  auto has_lost_member = !ring.removed.empty() ||
-                         std::any_of(ring.members.begin(), ring.members.end(), std::mem_fn(&protocol::member::departs));
-  auto takers = std::count_if(ring.members.begin(), ring.members.end(), std::mem_fn(&protocol::member::stays));
+  auto has_lost_member = !ring.removed.empty() || any_of(ring.members, std::mem_fn(&protocol::member::departs));
+  auto takers = count_if(ring.members, std::mem_fn(&protocol::member::stays));
   if (row.size() != x.n && !(has_lost_member && row.size() >= static_cast<size_t>(takers)))
     return fmt::format("has {} owners and not {}", row.size(), x.n);
   zone_counts members;
@@ -82,11 +81,10 @@ bool can_regain_copy(const protocol::ring& ring, const protocol::bucket& b, cons
                      const std::set<node_id>& absent, const std::set<node_id>& excused) {
   auto is_live = [&absent](node_id x) { return absent.count(x) == 0; };
   auto is_excused = [&excused](node_id x) { return excused.count(x) > 0; };
-  if (static_cast<size_t>(std::count_if(row.begin(), row.end(), is_live)) < owners_to_move(b) ||
-      std::any_of(row.begin(), row.end(), is_excused))
+  if (static_cast<size_t>(count_if(row, is_live)) < owners_to_move(b) || any_of(row, is_excused))
     return false;
-  return std::any_of(row.begin(), row.end(), [&](node_id owner) {
-    return !is_live(owner) && std::any_of(ring.members.begin(), ring.members.end(), [&](const auto& m) {
+  return any_of(row, [&](node_id owner) {
+    return !is_live(owner) && any_of(ring.members, [&](const auto& m) {
       return is_live(m.id) && std::count(row.begin(), row.end(), m.id) == 0 &&
              ring.group_of(m.id) == ring.group_of(owner) &&
              (b.zones.n_per_zone == 0 || m.zone == ring.find(owner)->zone);
@@ -118,8 +116,8 @@ bool may_block_vacating(const protocol::ring& ring, const std::set<node_id>& abs
     owes_copy = owes_copy || can_regain_copy(ring, b, row_in(ring.owners, ring.kept, vnode, b.n), absent, excused);
     if (!ring.former.empty()) { // An owner may have died before it has learned that the move is complete.
       auto former = row_in(ring.former, ring.kept_beside, vnode, b.n);
-      cannot_settle = cannot_settle || static_cast<size_t>(std::count_if(former.begin(), former.end(), is_live)) <
-                                           std::max<size_t>(owners_to_move(b), b.n - 1);
+      cannot_settle = cannot_settle ||
+                      static_cast<size_t>(count_if(former, is_live)) < std::max<size_t>(owners_to_move(b), b.n - 1);
     }
   });
   return cannot_settle || (!owes_copy && !ring.job);
@@ -127,8 +125,7 @@ bool may_block_vacating(const protocol::ring& ring, const std::set<node_id>& abs
 
 bool owns_anything(const protocol::ring& ring, node_id node) {
   auto has_it = [node](const auto& row) { return std::count(row.begin(), row.end(), node) > 0; };
-  return std::any_of(ring.owners.begin(), ring.owners.end(), has_it) ||
-         std::any_of(ring.kept.begin(), ring.kept.end(), [&](const auto& own) { return has_it(own.second); });
+  return any_of(ring.owners, has_it) || any_of(ring.kept, [&](const auto& own) { return has_it(own.second); });
 }
 
 } // namespace crema::simulation

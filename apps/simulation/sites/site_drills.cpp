@@ -119,8 +119,7 @@ private:
   }
 
   size_t absent_owners() const {
-    return static_cast<size_t>(
-        std::count_if(absent_.begin(), absent_.end(), [this](node_id x) { return owns_anything(ring(), x); }));
+    return static_cast<size_t>(count_if(absent_, [this](node_id x) { return owns_anything(ring(), x); }));
   }
 
   void expect_live_copies() {
@@ -167,9 +166,9 @@ void run_site_drill(world& w, site_clients& clients, random_stream random) { sit
 void check_primary_zones(world& w) {
   auto are_in_zone = [&w] {
     const auto& ring = w.newest_ring();
-    return std::all_of(ring.roles.begin(), ring.roles.end(), [&ring](const auto& x) {
+    return all_of(ring.roles, [&ring](const auto& x) {
       auto is_there = [&](node_id id) { return ring.find(id)->zone == ring.find_bucket(x.first.bucket)->primary_zone; };
-      return is_there(x.second.primary) || std::none_of(x.second.in_sync.begin(), x.second.in_sync.end(), is_there);
+      return is_there(x.second.primary) || none_of(x.second.in_sync, is_there);
     });
   };
   // An abandoned snapshot keeps its primary in place until it expires.

@@ -109,9 +109,9 @@ private:
 
   bool can_spare_a_member() const {
     const auto& ring = s_.w.newest_ring();
-    auto staying = std::count_if(ring.members.begin(), ring.members.end(), [](const auto& m) { return m.stays(); });
-    return staying > 3 && std::all_of(ring.buckets.begin(), ring.buckets.end(),
-                                      [staying](const auto& b) { return std::max(b.n, b.beside().n) < staying; });
+    auto staying = count_if(ring.members, [](const auto& m) { return m.stays(); });
+    return staying > 3 &&
+           all_of(ring.buckets, [staying](const auto& b) { return std::max(b.n, b.beside().n) < staying; });
   }
 
   void set_all_disks(protocol::disk_level level) {

@@ -36,7 +36,7 @@ std::string zone_of_quorum(const key_model& k, quorum_of q) {
       zone = x.zones[q.op.node];
   auto is_in_zone = [&](const world::ownership& x) {
     return is_local_under(x, q) && !x.zones.empty() && x.zones[q.op.node] == zone &&
-           std::any_of(x.owners.begin(), x.owners.end(), [&](size_t n) { return x.zones[n] == zone; });
+           any_of(x.owners, [&](size_t n) { return x.zones[n] == zone; });
   };
   return !zone.empty() && holds_throughout(k, q.op.invoked, q.op.completed, is_in_zone) ? zone : std::string{};
 }

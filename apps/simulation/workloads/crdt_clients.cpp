@@ -39,7 +39,7 @@ crdt_clients::crdt_clients(world& w, history& h, random_stream random, const wor
 
 void crdt_clients::start() {
   const auto& all = w_.cluster().buckets;
-  auto count = static_cast<size_t>(std::count_if(all.begin(), all.end(), is_crdt));
+  auto count = static_cast<size_t>(count_if(all, is_crdt));
   if (count == 0)
     return;
   auto pause_ms_max = 1200 * all.size() / count; // Beside other buckets, they take only their share of the run's cost.

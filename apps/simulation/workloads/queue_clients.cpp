@@ -251,7 +251,7 @@ bool queue_clients::serve_blocked() {
   constexpr std::chrono::seconds lane_stall_max{10};
   auto have_timed_out = [this] {
     auto all = still_blocked();
-    return std::all_of(all.begin(), all.end(), [](const auto& x) { return x.second.timeout.count() == 0; });
+    return all_of(all, [](const auto& x) { return x.second.timeout.count() == 0; });
   };
   if ((!have_timed_out() && !w_.run_until(have_timed_out, lane_stall_max)) || !nobody_waits_needlessly())
     return false;

@@ -23,7 +23,7 @@ bool was_always_refused(const explanation& x) {
     auto why = std::find_if(exchange.begin(), exchange.end(), [](const auto& field) { return field.first == "why"; });
     return why != exchange.end() && why->second.find("has run") == std::string::npos;
   };
-  return std::all_of(x.exchanges.begin(), x.exchanges.end(), is_refusal);
+  return all_of(x.exchanges, is_refusal);
 }
 
 bool names_other_slots(const protocol::strong::request& what, const std::string& key) {

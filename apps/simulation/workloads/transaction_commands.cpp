@@ -121,7 +121,7 @@ std::vector<key_view> views_in(const commands::arguments& command, const command
   for (auto letter : name == "KEYS" ? checked_letters : "") {
     auto wanted = command[1];
     wanted.back() = letter;
-    auto is_listed = std::any_of(items.begin(), items.end(), [&wanted](const auto& x) { return x.text == wanted; });
+    auto is_listed = any_of(items, [&wanted](const auto& x) { return x.text == wanted; });
     views.push_back(key_view::of_presence(wanted, is_listed));
   }
   return views;

@@ -84,7 +84,7 @@ void world::set_disk_level(size_t node, protocol::disk_level level) {
   impl_->note(fmt::format("the disk of {} is {}", impl_->name(node), to_string(level)));
   all[node].disks->set_own({level});
   auto is_exhausted = [](const auto& x) { return x.disks->own() == protocol::disk_level::exhausted; };
-  impl_->all_exhausted_since = std::all_of(all.begin(), all.end(), is_exhausted) ? std::optional{now()} : std::nullopt;
+  impl_->all_exhausted_since = all_of(all, is_exhausted) ? std::optional{now()} : std::nullopt;
 }
 
 std::optional<sim_time> world::all_exhausted_since() const { return impl_->all_exhausted_since; }

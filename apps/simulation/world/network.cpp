@@ -43,7 +43,7 @@ bool must_arrive_once(const caf::message& m) {
   if (!is_relayed && !m.match_elements<replica_batch>())
     return false;
   const auto& ops = is_relayed ? m.get_as<relayed_batch>(0).message.ops : m.get_as<replica_batch>(0).ops;
-  return std::any_of(ops.begin(), ops.end(), [](const auto& op) {
+  return any_of(ops, [](const auto& op) {
     return op.what == replica_op::kind::put || op.what == replica_op::kind::run || op.what == replica_op::kind::piece;
   });
 }

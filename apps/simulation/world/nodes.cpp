@@ -216,7 +216,7 @@ void world::impl::start(size_t n) {
     opts.adjust(n, *env);
   // With a crdt bucket, members agree on expiry periods by themselves, which rules out a downgrade.
   if (const auto& all = opts.cluster.buckets;
-      std::any_of(all.begin(), all.end(), [](const auto& b) { return b.is_convergent(); }) &&
+      any_of(all, [](const auto& b) { return b.is_convergent(); }) &&
       ((x.clock && x.speaks.newest >= first_with_periods) || (!rings.empty() && rings.back().ring->uses_periods())))
     env->speaks.newest = std::max(env->speaks.newest, first_with_periods);
   x.speaks = env->speaks;
@@ -267,9 +267,8 @@ bool world::impl::knows_nobody(size_t n) const {
   if (rings.empty() || rings.back().ring->epoch == 1)
     return false;
   const auto& first = rings.front().ring->members;
-  return std::none_of(first.begin(), first.end(), [&](const protocol::member& m) {
-    return m.name != name(n) && rings.back().ring->find(m.id) != nullptr;
-  });
+  return none_of(
+      first, [&](const protocol::member& m) { return m.name != name(n) && rings.back().ring->find(m.id) != nullptr; });
 }
 
 bool world::impl::adopt(size_t n, storage::store& store) {

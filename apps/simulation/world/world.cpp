@@ -136,8 +136,8 @@ bool world::run_until(const std::function<bool()>& holds, sim_time time_max) {
 
 bool world::await_answers() {
   auto answered = [&x = *impl_] {
-    return std::all_of(x.requests.begin(), x.requests.end(), [](const auto& r) { return r.second.is_poll; }) &&
-           std::all_of(x.nodes.begin(), x.nodes.end(), [](const auto& n) { return n.open_listings == 0; });
+    return all_of(x.requests, [](const auto& r) { return r.second.is_poll; }) &&
+           all_of(x.nodes, [](const auto& n) { return n.open_listings == 0; });
   };
   return run_until(answered, std::chrono::seconds{10});
 }

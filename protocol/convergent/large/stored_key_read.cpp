@@ -51,7 +51,7 @@ std::optional<std::string> stored_key::excerpt(std::string_view encoded_selectio
     return convergent::excerpt(record_, encoded_selection, where_.uses_periods ? where_.now_ms : 0);
   auto rest = *head_;
   auto is_visible = [](const slot_totals& x) { return x.count > 0; };
-  if (encoded_selection.empty() || std::count_if(rest.counted.begin(), rest.counted.end(), is_visible) > 1)
+  if (encoded_selection.empty() || count_if(rest.counted, is_visible) > 1)
     return whole();
   auto wanted = selection::decode(encoded_selection);
   if (!wanted)

@@ -64,7 +64,7 @@ convergent_read::verdict convergent_read::look_for_leader(search& x, const get_q
   constexpr tunable<uint32_t> rounds_before_repair{3, 1, 2};
   auto answers = read.objects();
   auto senders = read.senders();
-  auto is_large = std::any_of(answers.begin(), answers.end(), is_of_large_key);
+  auto is_large = any_of(answers, is_of_large_key);
   if (++x.rounds == rounds_before_repair() && is_large && !in_foreground && senders.size() > 1) {
     auto fewest = UINT64_MAX;
     for (size_t i = 0; i < senders.size(); ++i)

@@ -61,8 +61,7 @@ void get_quorum::set_zone(const zone_demand& zone, bool passes_over_behind) {
 void get_quorum::start(get_outbox& out) {
   if (replied_)
     return;
-  auto unreachable =
-      std::count_if(nodes_.begin(), nodes_.end(), [](const node& x) { return !x.reachable && !x.awaited && !x.spare; });
+  auto unreachable = count_if(nodes_, [](const node& x) { return !x.reachable && !x.awaited && !x.spare; });
   for (; unreachable > 0; --unreachable)
     take_fallback(out);
   leave_zone_if_short();
@@ -153,8 +152,8 @@ void get_quorum::hedge(get_outbox& out) {
     leave_zone();
   if (auto* x = unasked(); x != nullptr)
     ask(*x, asked::object, out);
-  else if (std::none_of(nodes_.begin(), nodes_.end(), [](const node& o) { return o.has_object; }) &&
-           std::count_if(nodes_.begin(), nodes_.end(), [](const node& o) { return o.usable(); }) > required_) {
+  else if (none_of(nodes_, [](const node& o) { return o.has_object; }) &&
+           count_if(nodes_, [](const node& o) { return o.usable(); }) > required_) {
     // No node is left to ask, and the one that was asked for the object may be the straggler.
     auto i = std::find_if(nodes_.begin(), nodes_.end(),
                           [](const node& o) { return o.usable() && o.wanted == asked::digest; });
@@ -165,7 +164,7 @@ void get_quorum::hedge(get_outbox& out) {
 }
 
 bool get_quorum::replace_stragglers(const std::function<bool(node_id)>& is_straggler, get_outbox& out) {
-  auto owners = static_cast<size_t>(std::count_if(nodes_.begin(), nodes_.end(), std::mem_fn(&node::owner)));
+  auto owners = static_cast<size_t>(count_if(nodes_, std::mem_fn(&node::owner)));
   if (owners == 1 || required_ < owners || required_owners_ > 0)
     return false;
   for (size_t i = 0; i < owners && !replied_ && answered() > 0; ++i)
@@ -183,18 +182,17 @@ std::optional<node_id> get_quorum::answering_owner() const {
 }
 
 bool get_quorum::is_owner(node_id id) const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [id](const node& x) { return x.id == id && x.owner; });
+  return any_of(nodes_, [id](const node& x) { return x.id == id && x.owner; });
 }
 
 bool get_quorum::has_owner_to_ask() const {
-  return std::any_of(nodes_.begin(), nodes_.end(),
-                     [](const node& x) { return x.owner && x.usable() && x.wanted == asked::nothing; });
+  return any_of(nodes_, [](const node& x) { return x.owner && x.usable() && x.wanted == asked::nothing; });
 }
 
 void get_quorum::deadline_passed(get_outbox& out) { fail(errc::timeout, out); }
 
 bool get_quorum::done() const {
-  return replied_ && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.pending(); });
+  return replied_ && none_of(nodes_, [](const node& x) { return x.pending(); });
 }
 
 std::vector<std::string_view> get_quorum::objects() const {
@@ -214,7 +212,7 @@ std::vector<node_id> get_quorum::senders() const {
 }
 
 uint32_t get_quorum::answered() const {
-  return static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.has_digest; }));
+  return static_cast<uint32_t>(count_if(nodes_, [](const node& x) { return x.has_digest; }));
 }
 
 // -- Choosing nodes --
@@ -266,8 +264,7 @@ void get_quorum::leave_zone() {
 /// Fallbacks alone would report most keys as missing, so they do not keep a read in the zone.
 void get_quorum::leave_zone_if_short() {
   auto is_live_owner = [](const node& x) { return x.owner && x.may_answer(); };
-  if (has_spares_ &&
-      (missing(&node::may_answer).needed > 0 || std::none_of(nodes_.begin(), nodes_.end(), is_live_owner)))
+  if (has_spares_ && (missing(&node::may_answer).needed > 0 || none_of(nodes_, is_live_owner)))
     leave_zone();
 }
 
@@ -295,7 +292,7 @@ void get_quorum::ask_another_for_object(get_outbox& out) {
 /// The request for one more node: a digest if a usable node has been asked for the object, and else the object.
 get_quorum::asked get_quorum::what_is_wanted() const {
   auto gives_object = [](const node& x) { return x.usable() && x.wanted == asked::object; };
-  return std::any_of(nodes_.begin(), nodes_.end(), gives_object) ? asked::digest : asked::object;
+  return any_of(nodes_, gives_object) ? asked::digest : asked::object;
 }
 
 // -- Comparing answers --
@@ -325,15 +322,14 @@ void get_quorum::set_digest(node& x, uint64_t digest) {
 /// collected only once every owner has it, so a value that survives this was not deleted.
 /// @returns false while the reply has to wait for that second read, which it does even after a hedge.
 bool get_quorum::confirm_value(get_outbox& out) {
-  if (std::any_of(nodes_.begin(), nodes_.end(), std::mem_fn(&node::is_read_again)))
+  if (any_of(nodes_, std::mem_fn(&node::is_read_again)))
     return false;
-  if (repairing_ || std::none_of(nodes_.begin(), nodes_.end(), std::mem_fn(&node::may_be_outdated)))
+  if (repairing_ || none_of(nodes_, std::mem_fn(&node::may_be_outdated)))
     return true;
   auto whole = joined();
   auto newest = decode_lww(whole);
   auto holds_it = [digest = digest_lww(newest)](const node& x) { return x.has_object && x.digest == digest; };
-  if (!newest || newest->tombstone ||
-      std::any_of(nodes_.begin(), nodes_.end(), [&](const node& x) { return holds_it(x) && !x.may_be_outdated; }))
+  if (!newest || newest->tombstone || any_of(nodes_, [&](const node& x) { return holds_it(x) && !x.may_be_outdated; }))
     return true;
   auto& nearest = *std::find_if(nodes_.begin(), nodes_.end(), holds_it);
   nearest.has_object = false;
@@ -418,9 +414,8 @@ void get_quorum::fail(errc why, get_outbox& out) {
   auto lacks = missing([&](const node& x) { return why == errc::no_quorum ? x.usable() : counts(x); });
   if (lacks.needed == 0)
     lacks.needed = required_;
-  lacks.had = static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [&](const node& x) {
-    return counts(x) && (x.owner || !lacks.owners) && !(x.remote && lacks.local);
-  }));
+  lacks.had = static_cast<uint32_t>(count_if(
+      nodes_, [&](const node& x) { return counts(x) && (x.owner || !lacks.owners) && !(x.remote && lacks.local); }));
   out.reply_failed(why, lacks);
 }
 

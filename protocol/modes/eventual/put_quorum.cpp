@@ -47,7 +47,7 @@ void put_quorum::take(const write_set& owners, const write_set& others) {
 
 void put_quorum::take_fallbacks(put_outbox& out) {
   auto is_missed = [this](const node& x) { return x.what == state::unreachable && !is_spare(x); };
-  for (auto missed = std::count_if(nodes_.begin(), nodes_.end(), is_missed); missed > 0; --missed)
+  for (auto missed = count_if(nodes_, is_missed); missed > 0; --missed)
     take_fallback(out);
 }
 
@@ -138,8 +138,7 @@ void put_quorum::ask_dot_source(put_outbox& out) {
     best = best_dot_source();
   }
   if (best == nullptr) {
-    held_ =
-        std::any_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.what == state::awaited && x.gives; });
+    held_ = any_of(nodes_, [](const node& x) { return x.what == state::awaited && x.gives; });
     return held_ ? void() : fail(errc::no_quorum, out);
   }
   any_time_ = best->ahead > 0;
@@ -249,7 +248,7 @@ void put_quorum::arrived(node_id from, put_outbox& out) {
 void put_quorum::deadline_passed(put_outbox& out) {
   auto acked = [](const node& x) { return x.what == state::acked; };
   auto newer = [](const node& x) { return x.what == state::acked && x.newer != 0 && x.newer != time_unknown; };
-  if (!replied_ && missing(acked).needed == 0 && std::none_of(nodes_.begin(), nodes_.end(), newer)) {
+  if (!replied_ && missing(acked).needed == 0 && none_of(nodes_, newer)) {
     replied_ = true; // The quorum is met, and the nodes that might report a newer write have not answered.
     return out.reply_written();
   }
@@ -259,24 +258,21 @@ void put_quorum::deadline_passed(put_outbox& out) {
 bool put_quorum::done() const { return replied_ && count(state::waiting) == 0; }
 
 bool put_quorum::done_nearby() const {
-  return replied_ && std::none_of(nodes_.begin(), nodes_.end(),
-                                  [this](const node& x) { return x.what == state::waiting && !is_spare(x); });
+  return replied_ && none_of(nodes_, [this](const node& x) { return x.what == state::waiting && !is_spare(x); });
 }
 
 bool put_quorum::is_spare(node_id id) const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [&](const node& x) { return x.id == id && is_spare(x); });
+  return any_of(nodes_, [&](const node& x) { return x.id == id && is_spare(x); });
 }
 
 uint32_t put_quorum::acks() const { return count(state::acked); }
 
 uint32_t put_quorum::fallback_acks() const {
-  return static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(),
-                                             [](const node& x) { return x.what == state::acked && x.fallback(); }));
+  return static_cast<uint32_t>(count_if(nodes_, [](const node& x) { return x.what == state::acked && x.fallback(); }));
 }
 
 uint32_t put_quorum::count(state what) const {
-  return static_cast<uint32_t>(
-      std::count_if(nodes_.begin(), nodes_.end(), [what](const node& x) { return x.what == what; }));
+  return static_cast<uint32_t>(count_if(nodes_, [what](const node& x) { return x.what == what; }));
 }
 
 /// The first requirement that the nodes selected by `counts` do not meet. `needed` is 0 if they meet all.
@@ -331,7 +327,7 @@ void put_quorum::fail(errc why, put_outbox& out) {
       [why](const node& x) { return x.what == state::acked || (why == errc::no_quorum && x.what == state::idle); });
   if (lacks.needed == 0) // Enough nodes, but none of them gives dots.
     lacks.needed = required_;
-  lacks.had = static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [&](const node& x) {
+  lacks.had = static_cast<uint32_t>(count_if(nodes_, [&](const node& x) {
     if (x.what != state::acked || (lacks.local && (lacks.changing ? x.remote_other : x.remote_owner)))
       return false;
     return (lacks.changing ? counts_as_other(x) : counts_as_owner(x)) || (x.fallback() && !lacks.owners);

@@ -64,8 +64,8 @@ bool node_leases::is_heard(node_id node, lease_instant now) const {
 }
 
 bool node_leases::is_unheard(lease_instant now) const {
-  return std::none_of(peers_.begin(), peers_.end(), [&](const auto& x) { return may_count_on(x.first, now); }) &&
-         std::count_if(peers_.begin(), peers_.end(), [&](const auto& x) { return speaks(x.second, now); }) > 1;
+  return none_of(peers_, [&](const auto& x) { return may_count_on(x.first, now); }) &&
+         count_if(peers_, [&](const auto& x) { return speaks(x.second, now); }) > 1;
 }
 
 bool node_leases::hears_nobody(lease_instant now) const {
@@ -73,8 +73,7 @@ bool node_leases::hears_nobody(lease_instant now) const {
   for (const auto& [node, x] : peers_)
     last = std::max(last, x.spoke);
   auto spoke_until_then = [&](const auto& x) { return !x.second.unlinked && last <= x.second.spoke + times_.lease; };
-  return now > std::max(last, awake_since_) + times_.failover * 2 / 3 &&
-         std::count_if(peers_.begin(), peers_.end(), spoke_until_then) > 1;
+  return now > std::max(last, awake_since_) + times_.failover * 2 / 3 && count_if(peers_, spoke_until_then) > 1;
 }
 
 bool node_leases::has_lapsed(node_id node, lease_instant since, lease_instant now) const {

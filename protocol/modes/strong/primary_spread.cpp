@@ -14,7 +14,7 @@ namespace {
 std::vector<node_id> primary_candidates(const ring& known, vnode_id vnode) {
   auto nodes = owners_to_be(known, vnode);
   auto prefer = [&nodes](auto is_better) {
-    if (std::any_of(nodes.begin(), nodes.end(), is_better))
+    if (any_of(nodes, is_better))
       erase_if(nodes, std::not_fn(is_better));
   };
   if (auto roles = known.roles.find(vnode); roles != known.roles.end())

@@ -98,15 +98,14 @@ reply_head read_reply_head(byte_reader& in, int depth) {
 }
 
 bool read_only(const request& x) {
-  return x.watched.empty() && std::all_of(x.commands.begin(), x.commands.end(), [](const auto& args) {
+  return x.watched.empty() && all_of(x.commands, [](const auto& args) {
            const auto* command = args.empty() ? nullptr : commands::data_commands().find_for(args);
            return command != nullptr && allows_follower_read(*command);
          });
 }
 
 bool has_script(const request& x) {
-  return std::any_of(x.commands.begin(), x.commands.end(),
-                     [](const auto& args) { return script_call_of(args.front()).has_value(); });
+  return any_of(x.commands, [](const auto& args) { return script_call_of(args.front()).has_value(); });
 }
 
 std::string encode(const request& x) {

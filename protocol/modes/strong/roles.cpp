@@ -17,7 +17,7 @@ partition_roles as_agreed(const partition_roles& now, partition_roles proposed, 
 std::optional<partition_roles> next_roles(const partition_roles& now, node_id self, const std::set<node_id>& owners,
                                           const owner_facts& facts) {
   auto has_lapsed = [&](node_id node) { return node != self && facts.lapsed(node); };
-  if (now.in_sync == owners && std::none_of(owners.begin(), owners.end(), has_lapsed))
+  if (now.in_sync == owners && none_of(owners, has_lapsed))
     return std::nullopt; // The usual case, for every partition at every tick, needs no copy.
   auto next = now;
   for (auto node : now.in_sync)

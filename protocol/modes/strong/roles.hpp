@@ -45,7 +45,7 @@ struct owner_facts {
 /// if fewer than `keep` owners have room, and such a move may be what frees the disks.
 template <class Owners, class IsFull>
 bool move_needs_full_owners(const Owners& owners, size_t keep, IsFull is_full) {
-  return owners.size() < keep + static_cast<size_t>(std::count_if(owners.begin(), owners.end(), is_full));
+  return owners.size() < keep + static_cast<size_t>(count_if(owners, is_full));
 }
 
 /// What the primary proposes next: it drops silent owners, takes in those that have come back, and hands over to new

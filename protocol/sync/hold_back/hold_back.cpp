@@ -21,7 +21,7 @@ void hold_back::update_members() {
   auto before = std::exchange(held_zones_, {});
   own_.up = own_.held = remote_ = {};
   const auto* self = ring_->find(self_);
-  if (self == nullptr || std::none_of(ring_->buckets.begin(), ring_->buckets.end(), is_held_back))
+  if (self == nullptr || none_of(ring_->buckets, is_held_back))
     return;
   std::set<std::string> heard;
   for (const auto& m : ring_->members)
@@ -134,14 +134,11 @@ void hold_back::compare(const clocks& applied) {
       auto held = with_deltas(x.first, sends_deltas ? dot_clock{} : with_pages(x.first, {}));
       return joined_with_entry(applied, x.first, std::move(held)).covers(x.second);
     };
-    auto is_covered = [&](const report& r) {
-      return r.time >= summary_time_ && std::all_of(r.unfetched.begin(), r.unfetched.end(), has_all);
-    };
+    auto is_covered = [&](const report& r) { return r.time >= summary_time_ && all_of(r.unfetched, has_all); };
     auto kept = reports_.find(peer.first);
-    return !holds(peer.first) ||
-           (kept != reports_.end() && std::any_of(kept->second.begin(), kept->second.end(), is_covered));
+    return !holds(peer.first) || (kept != reports_.end() && any_of(kept->second, is_covered));
   };
-  own_.has_gathered = is_gathering() && std::all_of(peers_.begin(), peers_.end(), is_level);
+  own_.has_gathered = is_gathering() && all_of(peers_, is_level);
 }
 
 /// Also true if a neighbour applies the writes already, because its readers then need those that this node holds.
@@ -186,9 +183,9 @@ bool hold_back::separates(node_id source, node_id target) const {
 
 std::optional<bool> hold_back::is_cut_off() const {
   auto hears_other_zone = [this](const auto& peer) { return peer.second.up.intersects(remote_); };
-  if (remote_.empty() || own_.up.intersects(remote_) || std::any_of(peers_.begin(), peers_.end(), hears_other_zone))
+  if (remote_.empty() || own_.up.intersects(remote_) || any_of(peers_, hears_other_zone))
     return false;
-  if (std::any_of(peers_.begin(), peers_.end(), [](const auto& peer) { return peer.second.up.empty(); }))
+  if (any_of(peers_, [](const auto& peer) { return peer.second.up.empty(); }))
     return std::nullopt;
   return true;
 }

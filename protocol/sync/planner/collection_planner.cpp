@@ -39,7 +39,7 @@ bool takes_data(const sync_mirror& m, node_id peer) { return m.is_linked(peer) &
 bool enough_in_reach(const sync_mirror& m, vnode_id vnode, bool majority) {
   const auto& bucket = m.bucket_of(vnode);
   auto enough = [&](const std::vector<node_id>& nodes, size_t w) {
-    size_t reached = std::count_if(nodes.begin(), nodes.end(), [&](auto x) { return x == m.self || takes_data(m, x); });
+    size_t reached = count_if(nodes, [&](auto x) { return x == m.self || takes_data(m, x); });
     return reached >= std::max(std::min(w, nodes.size()), majority ? nodes.size() / 2 + 1 : 0);
   };
   auto next =
@@ -62,7 +62,7 @@ std::optional<dot_clock> known_to_all_that_are_up(const sync_mirror& m, const ow
 }
 
 bool is_temporary_somewhere(const sync_mirror& m, vnode_id vnode) {
-  return std::any_of(m.peers.begin(), m.peers.end(), [vnode](const auto& p) {
+  return any_of(m.peers, [vnode](const auto& p) {
     auto note = p.second.notes.find(vnode);
     return note != p.second.notes.end() && note->second.role == vnode_role::temporary;
   });
@@ -72,9 +72,8 @@ bool is_temporary_somewhere(const sync_mirror& m, vnode_id vnode) {
 /// up on absent owners, needs W owners. This node counts: if it has just become an owner, its shard keeps the hints.
 bool may_drop(const sync_mirror& m, vnode_id vnode, const dot_clock& dots, bool is_early) {
   auto owners = m.owners_of(vnode);
-  size_t safe = std::count_if(owners.begin(), owners.end(), [&](node_id x) {
-    return m.has_all(x, vnode, dots) || (is_early ? x == m.self : m.is_expelled(x));
-  });
+  size_t safe = count_if(
+      owners, [&](node_id x) { return m.has_all(x, vnode, dots) || (is_early ? x == m.self : m.is_expelled(x)); });
   return safe >= (is_early ? m.w_of(vnode) : owners.size());
 }
 
@@ -82,14 +81,13 @@ bool may_drop(const sync_mirror& m, vnode_id vnode, const dot_clock& dots, bool 
 
 bool plan_hint_drop(const sync_mirror& m, const own_vnode& v, sync_plan& out) {
   auto owners = split_holders(m, v.id).awaited;
-  if (std::none_of(owners.begin(), owners.end(), [&](node_id x) { return m.owns(x, v.id); }))
+  if (none_of(owners, [&](node_id x) { return m.owns(x, v.id); }))
     owners = m.holders_of(v.id); // Next owners alone do not count, because a new plan may replace them.
   auto lacks = [&](node_id x) { return !m.has_all(x, v.id, v.clock); };
   auto is_up_and_lacks = [&](node_id x) { return takes_data(m, x) && lacks(x); };
   auto is_planted = planted(bug::hint_dropped) || (planted(bug::vacated_vnodes_dropped) && m.ring->is_vacated(m.self));
-  auto is_early = std::any_of(owners.begin(), owners.end(), lacks) && !is_planted;
-  if (is_early && (!v.facts.overdue || std::any_of(owners.begin(), owners.end(), is_up_and_lacks) ||
-                   !enough_in_reach(m, v.id, false)))
+  auto is_early = any_of(owners, lacks) && !is_planted;
+  if (is_early && (!v.facts.overdue || any_of(owners, is_up_and_lacks) || !enough_in_reach(m, v.id, false)))
     return !v.facts.overdue;
   assert(is_planted || may_drop(m, v.id, v.clock, is_early));
   out.drops.push_back({v.id, v.clock, is_early});
@@ -141,8 +139,7 @@ void collection_planner::plan(const sync_mirror& m, const own_vnode& v, const st
     // replaces. No owner does so once all have the tombstone, so the next checkpoint has the last such amendment.
     // A next owner that was still unfilled after the checkpoint will have its tombstones before it is read.
     auto is_still_unfilled = [&](node_id x) { return m.has_told_since(x, waiting_->asked); };
-    if (waiting_ && stable->covers(waiting_->known) &&
-        std::all_of(holders.unfilled.begin(), holders.unfilled.end(), is_still_unfilled)) {
+    if (waiting_ && stable->covers(waiting_->known) && all_of(holders.unfilled, is_still_unfilled)) {
       assert(may_drop(m, v.id, waiting_->known, false));
       horizon_ = std::exchange(reached_, waiting_->time);
       if (planted(bug::horizon_hasty))

@@ -87,10 +87,10 @@ bool is_new_member(const sync_mirror& m, node_id node) {
 /// owners, which still have it. Causal buckets also rely on the writes that all owners have acknowledged.
 bool may_miss_writes(const sync_mirror& m, vnode_id vnode, const std::vector<node_id>& incomplete) {
   auto owners = m.owners_of(vnode);
-  size_t left = std::count_if(owners.begin(), owners.end(), [&m](node_id x) { return !m.is_gone(x); });
+  size_t left = count_if(owners, [&m](node_id x) { return !m.is_gone(x); });
   auto away = left - std::min(left, incomplete.size());
   auto has_lost_disk = [&m](node_id x) { return !planted(bug::meetings_forgotten) && !is_new_member(m, x); };
-  size_t lost = std::count_if(incomplete.begin(), incomplete.end(), has_lost_disk);
+  size_t lost = count_if(incomplete, has_lost_disk);
   auto may_miss = [&](size_t w) { return std::min(lost, w - 1) > 0 && w - std::min(lost, w - 1) <= away; };
   return may_miss(m.w_of(vnode)) || (m.bucket_of(vnode).has_sessions() && may_miss(owners.size()));
 }
@@ -173,7 +173,7 @@ bool owner_must_meet(const sync_mirror& m, vnode_id vnode) {
 }
 
 size_t about_to_bootstrap(const sync_mirror& m) {
-  return std::count_if(m.own.begin(), m.own.end(), [&m](const auto& x) {
+  return count_if(m.own, [&m](const auto& x) {
     const auto& [id, v] = x;
     if (v.role != vnode_role::owner || v.state != vnode_state::unsure || !m.owns(m.self, id))
       return false;

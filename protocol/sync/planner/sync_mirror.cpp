@@ -100,7 +100,7 @@ std::optional<dot_clock> sync_mirror::common_to(const std::vector<node_id>& node
 
 bool sync_mirror::all_closed(vnode_id vnode) const {
   auto owners = owners_of(vnode);
-  return owns(self, vnode) && std::all_of(owners.begin(), owners.end(), [&](node_id owner) {
+  return owns(self, vnode) && all_of(owners, [&](node_id owner) {
            const auto* note = note_of_linked(owner, vnode);
            return is_gone(owner) || (note != nullptr && note->role == vnode_role::owner && !note->complete());
          });

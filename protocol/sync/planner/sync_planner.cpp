@@ -272,8 +272,7 @@ settled_writes sync_planner::settled() const {
 }
 
 bool sync_planner::waits_for_round_of(node_id peer) const {
-  return std::any_of(planners_.begin(), planners_.end(),
-                     [&](const auto& x) { return x.second.opening.waits_for(m_, x.first, peer); });
+  return any_of(planners_, [&](const auto& x) { return x.second.opening.waits_for(m_, x.first, peer); });
 }
 
 sync_planner::progress sync_planner::moving() const {

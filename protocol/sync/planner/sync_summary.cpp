@@ -19,11 +19,11 @@ clocks_by_vnode own_clocks(const sync_mirror& m) {
 
 size_t incomplete_vnodes(const sync_mirror& m) {
   auto is_incomplete = [](const auto& v) { return v.second.role == vnode_role::owner && !v.second.complete(); };
-  return std::count_if(m.own.begin(), m.own.end(), is_incomplete);
+  return count_if(m.own, is_incomplete);
 }
 
 bool recovers_from_crash(const sync_mirror& m) {
-  return std::any_of(m.own.begin(), m.own.end(), [](const auto& v) { return v.second.facts.after_crash; });
+  return any_of(m.own, [](const auto& v) { return v.second.facts.after_crash; });
 }
 
 std::vector<hint_view> hint_views(const sync_mirror& m) {
@@ -140,7 +140,7 @@ std::map<node_id, uint64_t> present_directories(const sync_mirror& m) {
 }
 
 size_t bound_by(const sync_mirror& m) {
-  return std::count_if(m.peers.begin(), m.peers.end(), [&m](const auto& p) {
+  return count_if(m.peers, [&m](const auto& p) {
     const auto& first = p.second.directories.first;
     auto bound = first.find(m.self);
     return m.ring->find(p.first) != nullptr && p.second.epoch <= 1 && bound != first.end() && m.directories.own != 0 &&

@@ -64,8 +64,8 @@ transfer_planner::need transfer_planner::plan_whole(const sync_mirror& m, const 
     return need::nothing;
   }
   // Logs come before a copy. But a copy gets a turn when each log has failed twice, as on a peer whose disk hangs.
-  if (auto tries = 2 * logs.size(); failures_ > failures_past_ && (failures_ - failures_past_) % (tries + 1) == tries &&
-                                    !std::all_of(sources.begin(), sources.end(), has_log)) {
+  if (auto tries = 2 * logs.size();
+      failures_ > failures_past_ && (failures_ - failures_past_) % (tries + 1) == tries && !all_of(sources, has_log)) {
     logs.clear();
     erase_if(sources, has_log);
   }
@@ -109,7 +109,7 @@ void transfer_planner::plan_damaged(const sync_mirror& m, const own_vnode& v, st
 void transfer_planner::plan_refill(const sync_mirror& m, const own_vnode& v, std::vector<node_id> sources,
                                    sync_plan& out) const {
   auto is_vacated = [&m](node_id x) { return m.ring->is_vacated(x); };
-  if (!std::all_of(sources.begin(), sources.end(), is_vacated))
+  if (!all_of(sources, is_vacated))
     erase_if(sources, is_vacated);
   if (auto ordered = nearest_first(m, v.id, std::move(sources), std::nullopt); !ordered.empty())
     out.refills.push_back({v.id, ordered.front(), is_whole(v.state)});

@@ -10,8 +10,7 @@ namespace {
 
 /// A vacated member that still owns causal vnodes can serve them, so sessions must remember what it lacks.
 bool keeps_causal_rows(const ring& now) {
-  return std::any_of(now.buckets.begin(), now.buckets.end(),
-                     [&now](const bucket& b) { return b.has_sessions() && now.keeps_rows_of(b.id); });
+  return any_of(now.buckets, [&now](const bucket& b) { return b.has_sessions() && now.keeps_rows_of(b.id); });
 }
 
 } // namespace
@@ -101,7 +100,7 @@ absence_note absence_survey::survey(const sync_mirror& mirror) {
     };
     const auto& b = mirror.bucket_of(vnode);
     auto has_former_owners = !now.joint(vnode.partition, b) && !now.also_written(vnode.partition, b).empty();
-    if (has_former_owners || !std::all_of(holders.begin(), holders.end(), meets) || clock.empty())
+    if (has_former_owners || !all_of(holders, meets) || clock.empty())
       continue;
     auto list = here.count_in(holders) == holders.size() ? &absence_note::everywhere : &absence_note::present;
     auto teller = std::find_if(holders.begin(), holders.end(), [&here](node_id x) { return here.contains(x); });

@@ -8,9 +8,8 @@ namespace {
 
 /// Each witness may have replaced a vacated one, and have copied only an owner that had been absent.
 bool witnesses_may_be_new(const ring& now, const write_summary& summary, size_t witnesses, size_t owners) {
-  auto vacated = static_cast<size_t>(std::count_if(now.members.begin(), now.members.end(), [&summary](const member& m) {
-    return m.is_vacated() && summary.present.contains(m.id);
-  }));
+  auto vacated = static_cast<size_t>(
+      count_if(now.members, [&summary](const member& m) { return m.is_vacated() && summary.present.contains(m.id); }));
   return vacated > 0 && witnesses <= vacated && witnesses < owners;
 }
 
@@ -74,9 +73,8 @@ bool owner_reports::has_writes(const own_copy& copy, const write_summary& summar
 bool may_be_stranded(const ring& now, const write_summary& summary) {
   const auto* its_bucket = now.find_bucket(summary.bucket);
   size_t owners = its_bucket != nullptr ? its_bucket->n : 0;
-  auto absent = static_cast<size_t>(std::count_if(now.members.begin(), now.members.end(), [&summary](const member& m) {
-    return !m.is_vacated() && !summary.present.contains(m.id);
-  }));
+  auto absent = static_cast<size_t>(count_if(
+      now.members, [&summary](const member& m) { return !m.is_vacated() && !summary.present.contains(m.id); }));
   return witnesses_may_be_new(now, summary, owners - std::min(owners, absent), owners);
 }
 

@@ -72,13 +72,12 @@ bool awaited_notes::is_settled(uint64_t client, uint64_t number, lease_instant k
 }
 
 bool awaited_notes::has_older_peer() const {
-  return std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second.note.client == 0; });
+  return any_of(peers_, [](const auto& x) { return x.second.note.client == 0; });
 }
 
 bool awaited_notes::is_needed_by_peer() const {
-  return std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second.note.needs_peers; }) ||
-         std::any_of(answer_holds_.begin(), answer_holds_.end(),
-                     [](const auto& x) { return x.second.use_count() > 1; });
+  return any_of(peers_, [](const auto& x) { return x.second.note.needs_peers; }) ||
+         any_of(answer_holds_, [](const auto& x) { return x.second.use_count() > 1; });
 }
 
 } // namespace crema::protocol::strong

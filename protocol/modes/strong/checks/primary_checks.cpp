@@ -141,7 +141,7 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
   constexpr std::chrono::seconds rest_min{10};
   constexpr int rest_per_work = 10;
   auto contents = audit_->contents();
-  auto has_older = std::any_of(contents.begin(), contents.end(), [](const auto& x) { return !x.second.digest; });
+  auto has_older = any_of(contents, [](const auto& x) { return !x.second.digest; });
   if (has_older && range_digests_.size() == contents.size())
     for (const auto& [node, digest] : range_digests_)
       contents[node].digest = digest;
@@ -186,9 +186,8 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
 /// An owner that is away may have the records that all others lack.
 bool primary_checks::are_all_heard(const std::set<node_id>& voters) const {
   const auto& owners = replica_.place.owners;
-  return std::all_of(owners.begin(), owners.end(), [&](node_id node) {
-    return voters.count(node) > 0 || primary_.leader().withholds_copy_from(node);
-  });
+  return all_of(owners,
+                [&](node_id node) { return voters.count(node) > 0 || primary_.leader().withholds_copy_from(node); });
 }
 
 void primary_checks::correct_counts(const partition_counts& logged) {

@@ -46,8 +46,7 @@ void replica_audit::on_answer(node_id from, const log_message& m, lease_instant 
 }
 
 bool replica_audit::has_failed(lease_instant now) const {
-  return is_refused_ || std::any_of(awaited_.begin(), awaited_.end(),
-                                    [now](const auto& x) { return now > x.second + audit_silence_max(); });
+  return is_refused_ || any_of(awaited_, [now](const auto& x) { return now > x.second + audit_silence_max(); });
 }
 
 std::map<node_id, replica_content> replica_audit::contents() const {

@@ -60,8 +60,7 @@ comparison replica_comparison::result() const {
 }
 
 bool replica_comparison::differs() const {
-  return std::any_of(digests_.begin(), digests_.end(),
-                     [this](const auto& x) { return x.second != digests_.begin()->second; });
+  return any_of(digests_, [this](const auto& x) { return x.second != digests_.begin()->second; });
 }
 
 } // namespace crema::protocol::strong

@@ -7,7 +7,7 @@ namespace crema::protocol::strong {
 replica_verdict judge_replicas(const std::map<node_id, replica_content>& replicas,
                                const std::optional<partition_counts>& logged) {
   auto has_no_vote = [&](const replica_content& x) {
-    return std::any_of(replicas.begin(), replicas.end(), [&](const auto& other) {
+    return any_of(replicas, [&](const auto& other) {
       const auto& better = other.second.counts;
       return logged && x.counts && better && !logged->is_short_of(*better) &&
              better->shortfall(*logged) < x.counts->shortfall(*logged);
@@ -28,8 +28,7 @@ replica_verdict judge_replicas(const std::map<node_id, replica_content>& replica
   if (verdict.sound.empty())
     return verdict;
   // Older releases may all be short, so they alone do not outvote a replica that matches the counts.
-  auto is_counted = std::any_of(verdict.sound.begin(), verdict.sound.end(),
-                                [&](node_id node) { return replicas.at(node).counts.has_value(); });
+  auto is_counted = any_of(verdict.sound, [&](node_id node) { return replicas.at(node).counts.has_value(); });
   for (const auto& [node, x] : replicas)
     if (x.digest && verdict.sound.count(node) == 0 && (is_counted || !logged || !(x.counts == logged)))
       verdict.damaged.insert(node);

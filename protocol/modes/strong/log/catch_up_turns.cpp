@@ -30,7 +30,7 @@ vnode_id catch_up_turns::link::take_next() {
 }
 
 bool catch_up_turns::is_due(lease_instant now) const {
-  return std::any_of(links_.begin(), links_.end(), [now](const auto& x) { return x.second.is_due(now); });
+  return any_of(links_, [now](const auto& x) { return x.second.is_due(now); });
 }
 
 void catch_up_turns::run(lease_instant now, const page_fn& send_page) {

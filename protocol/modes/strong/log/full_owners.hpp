@@ -67,9 +67,9 @@ public:
 
   /// True if every owner in sync has room for a write of this size. @param once_left_out ignores those that will be.
   bool fits(uint64_t bytes, bool once_left_out = false) const {
-    return bytes <= small_write_bytes || rooms_ == nullptr ||
-           std::all_of(in_sync_.begin(), in_sync_.end(),
-                       [&](node_id node) { return rooms_->fits(node, bytes) || (once_left_out && is_left_out(node)); });
+    return bytes <= small_write_bytes || rooms_ == nullptr || all_of(in_sync_, [&](node_id node) {
+             return rooms_->fits(node, bytes) || (once_left_out && is_left_out(node));
+           });
   }
   /// As fits(), but beside the writes that were admitted just before. The bytes then count as taken.
   bool claim(uint64_t bytes) const {

@@ -402,8 +402,7 @@ bool log_copy::follows_on(const log_message& states, bool may_cut) const {
 
 /// The counts of the store after this page. Each record that it replaces is read.
 std::optional<partition_counts> log_copy::received_with(const log_message& states, bool starts_over) const {
-  auto drops_all = starts_over || std::any_of(states.records.begin(), states.records.end(),
-                                              [](const auto& x) { return is_purge(x.record); });
+  auto drops_all = starts_over || any_of(states.records, [](const auto& x) { return is_purge(x.record); });
   auto sum = received_;
   if (drops_all || (whole() && last() == position{}))
     sum = partition_counts{};

@@ -17,9 +17,8 @@ namespace {
 template <class Awaited>
 bool is_read_without(const boost::container::flat_map<node_id, lease_instant>& reading, lease_instant now,
                      Awaited awaited) {
-  return !planted(bug::readers_forgotten) && std::any_of(reading.begin(), reading.end(), [&](const auto& x) {
-    return now < x.second && !awaited(x.first);
-  });
+  return !planted(bug::readers_forgotten) &&
+         any_of(reading, [&](const auto& x) { return now < x.second && !awaited(x.first); });
 }
 
 /// Approximately the bytes that the entry adds to a catch-up.
@@ -70,13 +69,11 @@ void log_leader::update(lease_instant now) {
     return;
   committed_ = replicated_;
   auto alone = [&] {
-    return std::all_of(roles_.deposed.begin(), roles_.deposed.end(),
-                       [&](node_id node) { return leases_.is_free_of(node, roles_.since, now); });
+    return all_of(roles_.deposed, [&](node_id node) { return leases_.is_free_of(node, roles_.since, now); });
   };
   auto all_follow = [&] {
-    return std::all_of(followers_.begin(), followers_.end(), [](const auto& x) {
-      return !x.second.counts || x.second.follows || planted(bug::tail_not_awaited);
-    });
+    return all_of(followers_,
+                  [](const auto& x) { return !x.second.counts || x.second.follows || planted(bug::tail_not_awaited); });
   };
   begun_ = begun_ || (term_start_ <= committed_ && all_follow() && alone()) || planted(bug::serves_at_once);
   if (begun_)
@@ -86,7 +83,7 @@ void log_leader::update(lease_instant now) {
 bool log_leader::may_read(lease_instant now) const { return ready() && may_read_until(now); }
 
 bool log_leader::may_read_until(lease_instant then) const {
-  return std::all_of(followers_.begin(), followers_.end(), [&](const auto& x) {
+  return all_of(followers_, [&](const auto& x) {
     return !x.second.counts || leases_.may_count_on(x.first, then) || planted(bug::lease_ignored);
   });
 }
@@ -229,7 +226,7 @@ bool log_leader::has_all(node_id node) const {
 }
 
 bool log_leader::lacks_quick_owners() const {
-  auto quick = std::count_if(roles_.in_sync.begin(), roles_.in_sync.end(), [this](node_id x) { return !is_slow(x); });
+  auto quick = count_if(roles_.in_sync, [this](node_id x) { return !is_slow(x); });
   return static_cast<size_t>(quick) < disk_rule_.keep;
 }
 
@@ -245,11 +242,11 @@ bool log_leader::has_fit_link(node_id node, lease_instant now) const {
 bool log_leader::needs_an_epoch(lease_instant now) const {
   auto silent = [&](node_id node) { return !leases_.may_count_on(node, now) || is_slow(node); };
   // Whatever was asked before is void when the next one is decided.
-  if (resigning_ || std::any_of(asked_for_.begin(), asked_for_.end(), silent))
+  if (resigning_ || any_of(asked_for_, silent))
     return true;
   // An owner that follows and answers no lease request has voted against this node. Then it answers again.
   // No epoch helps if it stands still or is unfit, which counts as leaving.
-  return begun_ && now > changed_ + forgiven_after() && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
+  return begun_ && now > changed_ + forgiven_after() && any_of(owners_, [&](node_id node) {
            return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) && !leases_.leaves(node) &&
                   leases_.is_heard(node, now) && leases_.has_lapsed(node, changed_, now);
          });
@@ -275,7 +272,7 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
     constexpr std::chrono::milliseconds heartbeat_wait{300};
     auto answers = [&](node_id other) { return other != self_ && !leases_.has_lapsed(other, began_, now); };
     return leases_.has_lapsed(node, began_, now) &&
-           (std::any_of(roles_.in_sync.begin(), roles_.in_sync.end(), answers) || owners_.size() <= 2 ||
+           (any_of(roles_.in_sync, answers) || owners_.size() <= 2 ||
             (!leases_.pace_of(node).is_excused && leases_.has_lapsed(node, began_, now - heartbeat_wait)));
   };
   owner_facts facts;

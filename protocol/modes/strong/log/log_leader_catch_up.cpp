@@ -41,7 +41,7 @@ void log_leader::on_place(node_id from, follower& x, log_message place, lease_in
 }
 
 bool log_leader::withholds_copies() const {
-  return std::any_of(followers_.begin(), followers_.end(), [](const auto& x) { return x.second.awaits_copy; });
+  return any_of(followers_, [](const auto& x) { return x.second.awaits_copy; });
 }
 
 bool log_leader::withholds_copy_from(node_id node) const {

@@ -42,7 +42,7 @@ bool log_retention::is_settled(uint64_t client, uint64_t number, lease_instant k
 }
 
 bool log_retention::has_awaited_reply() const {
-  return !std::all_of(replies_.awaited().begin(), replies_.awaited().end(), [this](const auto& x) {
+  return !all_of(replies_.awaited(), [this](const auto& x) {
     return is_settled(x.first.client, x.first.number, x.second.since + replica_.settings.replies_kept / 2);
   });
 }

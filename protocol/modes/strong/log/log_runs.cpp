@@ -17,8 +17,7 @@ bool log_runs::contains(position at) const {
 bool log_runs::are_adjacent(position before, position next) const {
   if (before.term == next.term)
     return next.term != 0 && next.index == before.index + 1;
-  return before < next && next.index == 1 &&
-         std::none_of(runs_.begin(), runs_.end(), [&](position end) { return before < end && end < next; });
+  return before < next && next.index == 1 && none_of(runs_, [&](position end) { return before < end && end < next; });
 }
 
 void log_runs::extend(position to) {

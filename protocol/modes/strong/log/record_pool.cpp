@@ -148,7 +148,7 @@ void record_pool::go_on_with(node_id node, const send_fn& send) {
   question.lost = holders_.at(node).unread;
   if (!question.lost.empty())
     send(node, question);
-  else if (std::all_of(replica_.place.holders.begin(), replica_.place.holders.end(), is_read))
+  else if (all_of(replica_.place.holders, is_read))
     stage_ = stage::checking;
 }
 

@@ -50,7 +50,7 @@ std::optional<lease_instant> sender_pace::waits_until() const {
 bool sender_pace::is_paced() const { return unpaced_ == 0 && batches_since_.size() > 1 && writes_ > 1; }
 
 bool sender_pace::lacks_sender() const {
-  return std::any_of(batches_since_.begin(), batches_since_.end(), [](const auto& x) { return x.second > 0; });
+  return any_of(batches_since_, [](const auto& x) { return x.second > 0; });
 }
 
 } // namespace crema::protocol::strong

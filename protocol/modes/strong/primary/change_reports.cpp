@@ -58,7 +58,7 @@ bool change_reports::note_change(bool is_logged) {
 void change_reports::on_request(const request& x, const key_changes& changes) {
   if (!note_change(!changes.empty()))
     return;
-  auto flushes = std::any_of(x.commands.begin(), x.commands.end(), is_flush);
+  auto flushes = any_of(x.commands, is_flush);
   work_meter unpaused;
   auto& meter = pause_scope::current != nullptr ? *pause_scope::current : unpaused;
   if (!changes.empty())

@@ -45,7 +45,7 @@ bool moves_tree(const key_changes& changes, const open_entry& before) {
   for (const auto& change : changes)
     if (auto head = head_with_tree(before.read(change.first)))
       keys_by_tree[head->numbers.tree_id] = change.first;
-  return std::any_of(changes.begin(), changes.end(), [&](const auto& change) {
+  return any_of(changes, [&](const auto& change) {
     auto head = head_with_tree(change.second);
     auto found = head ? keys_by_tree.find(head->numbers.tree_id) : keys_by_tree.end();
     return found != keys_by_tree.end() && found->second != change.first;

@@ -60,7 +60,7 @@ reply snapshots::run(const arguments& args, log_store& store, uint64_t term, uin
                      const std::optional<partition_counts>& counts) {
   if (auto lists = args.size() == 3 && args[2] == "listing"; (lists || args.size() == 2) && iequals(args[1], "open")) {
     auto is_alike = [lists](const held& one) { return one.is_for_listing == lists; };
-    if (static_cast<size_t>(std::count_if(open_.begin(), open_.end(), is_alike)) == (lists ? listings_max : open_max))
+    if (static_cast<size_t>(count_if(open_, is_alike)) == (lists ? listings_max : open_max))
       open_.erase(std::find_if(open_.begin(), open_.end(), is_alike));
     return reply::bulk(
         open_.emplace_back(held{version_text(term, ++opened_), store.take_snapshot(), now_ms, lists, counts}).id);

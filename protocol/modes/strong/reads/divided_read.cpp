@@ -61,7 +61,7 @@ bool divided_read::add(const std::vector<std::string_view>& args, std::string_vi
     commands_.push_back({args.size() - 1, sums ? reply::kind::integer : reply::kind::array});
     for (size_t i = 1; i < args.size(); ++i)
       pieces_.push_back({partition_of(args[i], partitions), row->name, args[i]});
-    return std::none_of(args.begin(), args.end(), [](std::string_view key) { return key.empty(); });
+    return none_of(args, [](std::string_view key) { return key.empty(); });
   }
   std::optional<partition_id> only;
   auto crosses = false;

@@ -44,8 +44,7 @@ void copy_source::on_entry(const log_entry& entry, page_round& pages) {
   assert(phase_ != phase::switching || entry.states.empty());
   if (given_up_)
     return;
-  if (std::any_of(entry.states.begin(), entry.states.end(),
-                  [](const key_state& x) { return x.key == flush_mark_name; }))
+  if (any_of(entry.states, [](const key_state& x) { return x.key == flush_mark_name; }))
     return give_up(sharding_step::kind::restart, "the db was flushed");
   write_credit_ -= static_cast<int64_t>(feed_.on_entry(entry, pages));
   if (feed_.memory_bytes() > backlog_memory_max())
@@ -175,7 +174,7 @@ bool copy_source::is_copied(const facts& primary) const {
 
 /// True if each partition has answered a batch that was built after the closing began.
 bool copy_source::all_have_answered() const {
-  return std::all_of(shards_.begin(), shards_.end(), [](const shard_state& x) { return x.answered >= x.awaited; });
+  return all_of(shards_, [](const shard_state& x) { return x.answered >= x.awaited; });
 }
 
 void copy_source::lift_freeze(lease_instant now) {

@@ -33,7 +33,7 @@ bool copy_target::has_room_for(const copy_batch& batch) const {
   uint64_t bytes = 0;
   for (const auto& x : batch.records)
     bytes += x.object.size();
-  return disks == nullptr || std::all_of(owners.begin(), owners.end(), [&](node_id node) {
+  return disks == nullptr || all_of(owners, [&](node_id node) {
            return disks->level_of(node) == disk_level::ample && disks->fits(node, bytes);
          });
 }

@@ -73,7 +73,7 @@ bool attempt_groups::is_in_running_group(request_id id) const {
   if (place == places_.end())
     return false;
   const auto& group = lines_.at(place->second).group;
-  return std::any_of(group.begin(), group.end(), [id](const auto& x) { return x.id == id; });
+  return any_of(group, [id](const auto& x) { return x.id == id; });
 }
 
 std::optional<std::vector<request_id>> attempt_groups::gather(request_id leader, bool is_alone, lease_instant now) {
@@ -121,7 +121,7 @@ uint64_t attempt_groups::narrow(request_id leader, const key_hashes& changed, co
       if (is_changed(key))
         ++writers[key];
   drop_claims(*own);
-  split_off(*own, [&](const candidate& x) { return std::any_of(x.keys.begin(), x.keys.end(), is_changed); });
+  split_off(*own, [&](const candidate& x) { return any_of(x.keys, is_changed); });
   uint64_t hottest = 0;
   std::pair<bool, size_t> highest{false, 1};
   for (auto [key, count] : writers) {
@@ -172,7 +172,7 @@ bool attempt_groups::isolate(request_id leader, const std::function<bool(request
     return true;
   auto members = own->group.size();
   auto stays = [&](const candidate& x) { return is_stalled(x.id); };
-  auto stalled = static_cast<size_t>(std::count_if(own->group.begin(), own->group.end(), stays));
+  auto stalled = static_cast<size_t>(count_if(own->group, stays));
   if (stalled == 0) {
     disband(leader);
     return members == 1;

@@ -40,7 +40,7 @@ const std::string* fetched_records::page(const std::string& name) {
 
 void fetched_records::prefetch_edges() {
   std::vector<std::string> names;
-  if (std::any_of(wanted_.begin(), wanted_.end(), [](const auto& x) { return !x.second.keys.empty(); }))
+  if (any_of(wanted_, [](const auto& x) { return !x.second.keys.empty(); }))
     pages_.add_edges(names);
   for (const auto& x : names)
     wanted_[route_of(x)].pages.push_back(without_route(x));

@@ -309,7 +309,7 @@ void home_attempts::on_answer(const transaction_message& m) {
   if (m.what != transaction_message::kind::unavailable || state.followers.empty())
     return;
   auto is_refused = [&](const auto& member) { return names_partition(member->what, m.participant, home()); };
-  if (is_refused(copies_.at(state.id)) || std::any_of(state.followers.begin(), state.followers.end(), is_refused))
+  if (is_refused(copies_.at(state.id)) || any_of(state.followers, is_refused))
     on_withdrawal(state.id, m.participant); // Halving would also split the other members.
 }
 

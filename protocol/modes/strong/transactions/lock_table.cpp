@@ -12,7 +12,7 @@ namespace crema::protocol::strong {
 template <class Visit>
 bool lock_table::any_overlapping(const std::string& name, const Visit& visit) const {
   if (name.empty())
-    return std::any_of(locks_.begin(), locks_.end(), [&](const auto& x) { return visit(x.second); });
+    return any_of(locks_, [&](const auto& x) { return visit(x.second); });
   auto found = locks_.find(name);
   return (found != locks_.end() && visit(found->second)) ||
          (!locks_.empty() && locks_.begin()->first.empty() && visit(locks_.begin()->second));
@@ -21,7 +21,7 @@ bool lock_table::any_overlapping(const std::string& name, const Visit& visit) co
 template <class Visit>
 bool lock_table::any_blocker(const owner& who, const Visit& visit) const {
   const auto& wanted = owners_.at(who).wanted;
-  return std::any_of(wanted.begin(), wanted.end(), [&](const std::string& name) {
+  return any_of(wanted, [&](const std::string& name) {
     auto is_exclusive = locks_.at(name).waiters.at(who);
     return any_overlapping(name, [&](const lock& x) {
       for (const auto& [other, has_exclusive] : x.holders) {
@@ -49,7 +49,7 @@ void lock_table::check(const std::string& name, bool writes) const {
   };
   auto has_conflict = [&](const lock& x) {
     return !x.holders.empty() && (writes || x.holders.begin()->second) && // Otherwise all holders share it.
-           std::any_of(x.holders.begin(), x.holders.end(), conflicts);
+           any_of(x.holders, conflicts);
   };
   if (any_overlapping(name, has_conflict))
     throw lock_conflict{name.empty() ? lock_set{{}, true, !writes} : lock_set{{name}, false, !writes}};
@@ -64,8 +64,8 @@ bool lock_table::has_holder(const std::string& key) const {
 
 bool lock_table::is_own(const std::string& key) const {
   auto found = locks_.find(key);
-  return found != locks_.end() && std::any_of(found->second.holders.begin(), found->second.holders.end(),
-                                              [this](const auto& x) { return x.first.attempt == acting_; });
+  return found != locks_.end() &&
+         any_of(found->second.holders, [this](const auto& x) { return x.first.attempt == acting_; });
 }
 
 void lock_table::request(const owner& who, const lock_set& locks, bool holds_nothing) {
@@ -151,8 +151,7 @@ void lock_table::grant(const owner& who) {
     one.holders.erase(who);
     // Inherited locks are exempt, because they come from the disk.
     assert(x.is_prepared || !one.waiters.at(who) ||
-           std::all_of(one.holders.begin(), one.holders.end(),
-                       [&who](const auto& other) { return other.first.attempt == who.attempt; }));
+           all_of(one.holders, [&who](const auto& other) { return other.first.attempt == who.attempt; }));
     one.holders.insert(one.waiters.extract(who));
   }
   x.held.merge(x.wanted);
@@ -280,13 +279,11 @@ bool lock_table::waits_for(const owner& who, const owner& holder) const {
     return other.is_local() && waits_for(other, holder);
   };
   return waiter != owners_.end() && who.attempt != holder.attempt &&
-         (std::any_of(waiter->second.wanted.begin(), waiter->second.wanted.end(), is_held) ||
-          any_blocker(who, is_stuck_ahead));
+         (any_of(waiter->second.wanted, is_held) || any_blocker(who, is_stuck_ahead));
 }
 
 size_t lock_table::waiters() const {
-  return static_cast<size_t>(
-      std::count_if(owners_.begin(), owners_.end(), [](const auto& x) { return !x.second.wanted.empty(); }));
+  return static_cast<size_t>(count_if(owners_, [](const auto& x) { return !x.second.wanted.empty(); }));
 }
 
 } // namespace crema::protocol::strong

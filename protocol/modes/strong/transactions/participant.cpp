@@ -105,8 +105,7 @@ void participant::request_locks(const deferred_calls& calls) {
 }
 
 bool participant::has_claimed_offer() const {
-  return std::any_of(after_offer_.begin(), after_offer_.end(),
-                     [this](const auto& x) { return !keys_.waits.has_offer(x.first); });
+  return any_of(after_offer_, [this](const auto& x) { return !keys_.waits.has_offer(x.first); });
 }
 
 void participant::end_pause() {

@@ -69,7 +69,7 @@ bool is_guest(const request& x, const partition_settings& home) {
   auto begins_with_key = false;
   for_each_declared_key(x.commands.front(), [&](const std::string&, bool) { begins_with_key = true; });
   return begins_with_key && !names_partition(x, home.partition, home) &&
-         std::none_of(x.watched.begin(), x.watched.end(), [&home](const auto& one) { return home.has_key(one.key); });
+         none_of(x.watched, [&home](const auto& one) { return home.has_key(one.key); });
 }
 
 /// A blocking command counts only the keys that it waits for, so that no member takes what another one has moved.
