@@ -2,8 +2,6 @@
 
 #include "base/printable.hpp"
 
-#include <fmt/format.h>
-
 #include <unistd.h>
 
 #include <algorithm>

@@ -7,7 +7,6 @@
 #include "base/types.hpp"
 #include "commands/keyspace.hpp"
 #include "config/cluster_config.hpp"
-#include "messages/client.hpp"
 #include "protocol/data/hybrid_clock.hpp"
 #include "protocol/health/event.hpp"
 #include "protocol/link/failure_detector.hpp"
@@ -24,7 +23,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 namespace crema {
 

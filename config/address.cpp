@@ -5,8 +5,6 @@
 #include "config/json_reader.hpp"
 #include "config/rules.hpp"
 
-#include <algorithm>
-
 namespace crema::config {
 
 namespace {

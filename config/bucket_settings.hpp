@@ -4,7 +4,6 @@
 #include "config/schema.hpp"
 #include "protocol/topology/bucket_change.hpp"
 
-#include <optional>
 #include <string>
 
 namespace crema::config {

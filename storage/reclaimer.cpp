@@ -5,7 +5,6 @@
 #include "storage/keys.hpp"
 
 #include <algorithm>
-#include <memory>
 #include <numeric>
 #include <string>
 #include <utility>

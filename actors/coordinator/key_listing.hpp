@@ -5,10 +5,8 @@
 #include "actors/coordinator/request_peers.hpp"
 #include "messages/client.hpp"
 #include "messages/local.hpp"
-#include "messages/peer.hpp"
 #include "messages/sync.hpp"
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>

@@ -10,7 +10,6 @@
 
 #include "actors/coordinator/explain_pace.hpp"
 #include "actors/coordinator/operation.hpp"
-#include "base/latency_tail.hpp"
 #include "base/tunable.hpp"
 #include "protocol/sizes/request_rates.hpp"
 

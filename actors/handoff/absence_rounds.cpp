@@ -3,8 +3,6 @@
 #include "actors/handoff/held_writes.hpp"
 #include "protocol/topology/vacating.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 void absence_rounds::on_liveness(node_id peer, bool is_up) {

@@ -5,8 +5,6 @@
 #include "actors/node_env.hpp"
 #include "actors/replica/held_vnode.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 /// True if the copy has the writes behind all summaries, except for those that lose to a register from `stored_time`.

@@ -5,8 +5,6 @@
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/sync/vnode_turns.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 using protocol::bug;

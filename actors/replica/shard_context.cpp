@@ -1,7 +1,6 @@
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/shard_parts.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema {

@@ -5,7 +5,6 @@
 #include "protocol/link/disk_level.hpp"
 #include "protocol/link/disk_room.hpp"
 
-#include <algorithm>
 #include <atomic>
 #include <map>
 #include <mutex>

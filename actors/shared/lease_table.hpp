@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cassert>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <set>

@@ -5,8 +5,6 @@
 #include "config/loose_json.hpp"
 #include "gateway/http/body_text.hpp"
 
-#include <algorithm>
-
 namespace crema::cli {
 
 namespace {

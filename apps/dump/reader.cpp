@@ -4,7 +4,6 @@
 #include "apps/dump/marks.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/types.hpp"
-#include "commands/table.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
 #include "gateway/wire/command_table.hpp"
 

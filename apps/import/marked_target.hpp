@@ -12,7 +12,6 @@
 #include "apps/transfer/room_check.hpp"
 
 #include <map>
-#include <set>
 
 namespace crema::cli::importer {
 

@@ -7,7 +7,6 @@
 #include "config/json_reader.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <fstream>
 #include <iostream>

@@ -3,7 +3,6 @@
 #include "apps/node/run_node.hpp"
 
 #include "actors/crash_report.hpp"
-#include "actors/modes/factory.hpp"
 #include "actors/node/node_setup.hpp"
 #include "apps/node/damaged_node.hpp"
 #include "apps/node/file_limit.hpp"

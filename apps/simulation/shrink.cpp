@@ -2,8 +2,6 @@
 
 #include "apps/simulation/faults/faults.hpp"
 
-#include <algorithm>
-
 namespace crema::simulation {
 
 namespace {

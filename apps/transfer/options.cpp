@@ -6,8 +6,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include <algorithm>
-
 namespace crema::cli {
 
 void add_transfer_options(CLI::App& command, transfer_options& options, const std::string& about_bucket) {

@@ -2,8 +2,6 @@
 
 #include "apps/transfer/interrupt.hpp"
 
-#include <algorithm>
-
 namespace crema::cli {
 
 namespace {

@@ -3,7 +3,6 @@
 #include "base/text.hpp"
 #include "commands/function_library.hpp"
 
-#include <algorithm>
 #include <sstream>
 
 namespace crema {

@@ -5,7 +5,6 @@
 #include "commands/script_call.hpp"
 #include "commands/scripting/sliced_thread.hpp"
 
-#include <algorithm>
 #include <string_view>
 #include <utility>
 

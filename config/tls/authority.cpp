@@ -9,7 +9,6 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
-#include <algorithm>
 #include <array>
 #include <stdexcept>
 

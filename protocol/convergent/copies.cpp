@@ -7,7 +7,6 @@
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
 #include <xxhash.h>
 
-#include <algorithm>
 #include <map>
 
 namespace crema::protocol::convergent {

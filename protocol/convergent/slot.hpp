@@ -11,7 +11,6 @@
 #include "protocol/convergent/exact_sum.hpp"
 #include "protocol/convergent/object.hpp"
 
-#include <algorithm>
 #include <tuple>
 
 namespace crema::protocol::convergent {

@@ -2,8 +2,6 @@
 
 #include "protocol/convergent/draft.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol::convergent {
 
 namespace {

@@ -8,7 +8,6 @@
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/node_set.hpp"
 
-#include <algorithm>
 #include <iterator>
 #include <map>
 #include <optional>

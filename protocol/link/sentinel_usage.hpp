@@ -3,7 +3,6 @@
 
 #include "base/containers.hpp"
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -2,7 +2,6 @@
 
 #include "base/bytes.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema::protocol {

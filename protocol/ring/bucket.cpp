@@ -2,8 +2,6 @@
 
 #include "protocol/planted.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol {
 
 const char* word_of(bucket_mode mode) {

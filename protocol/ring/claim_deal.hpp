@@ -13,7 +13,6 @@
 #include "base/split_mix.hpp"
 #include "protocol/ring/claim_spread.hpp"
 
-#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <vector>

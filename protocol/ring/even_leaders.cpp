@@ -1,6 +1,5 @@
 #include "protocol/ring/even_leaders.hpp"
 
-#include <algorithm>
 #include <set>
 
 namespace crema::protocol {

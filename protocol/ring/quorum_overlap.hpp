@@ -5,8 +5,6 @@
 
 #include "protocol/ring/vacated_owners.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol {
 
 enum class witness : uint8_t {

@@ -1,6 +1,5 @@
 #include "protocol/ring/ring_features.hpp"
 
-#include <algorithm>
 #include <functional>
 
 namespace crema::protocol {

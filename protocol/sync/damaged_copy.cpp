@@ -1,7 +1,5 @@
 #include "protocol/sync/damaged_copy.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol {
 
 void mark_large_keys(key_ranges& lost, bool may_be_lost) {

@@ -2,7 +2,6 @@
 
 #include "base/containers.hpp"
 
-#include <algorithm>
 #include <cassert>
 
 namespace crema::protocol {

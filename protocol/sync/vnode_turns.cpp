@@ -2,8 +2,6 @@
 
 #include "protocol/planted.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol {
 
 bool begins_complete(const ring& ring, node_id self, uint64_t directory, const bucket& bucket, partition_id partition) {

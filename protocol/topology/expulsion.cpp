@@ -3,7 +3,6 @@
 #include "base/text.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema::protocol {

@@ -3,8 +3,6 @@
 #include "base/text.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol {
 
 namespace {

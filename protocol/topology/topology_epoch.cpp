@@ -4,7 +4,6 @@
 #include "protocol/topology/expulsion.hpp"
 #include "protocol/topology/sharding_job.hpp"
 
-#include <algorithm>
 #include <cassert>
 #include <iterator>
 #include <utility>

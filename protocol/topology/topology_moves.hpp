@@ -7,7 +7,6 @@
 #include "protocol/topology/topology_plan.hpp"
 
 #include <cstddef>
-#include <set>
 #include <vector>
 
 namespace crema::protocol {

@@ -6,7 +6,6 @@
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
-#include <algorithm>
 #include <variant>
 
 namespace crema::protocol {

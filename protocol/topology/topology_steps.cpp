@@ -5,7 +5,6 @@
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema::protocol {

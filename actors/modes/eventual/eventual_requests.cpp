@@ -2,8 +2,6 @@
 
 #include "actors/modes/eventual/leaderless_operation.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 namespace {

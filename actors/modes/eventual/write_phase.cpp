@@ -4,8 +4,6 @@
 #include "protocol/planted.hpp"
 #include "protocol/sync/hold_back/hold_back.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 using protocol::bug;

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 namespace crema {
 
 void scheduler_answers::report_delays(lease_instant now) {

@@ -2,8 +2,6 @@
 
 #include "protocol/topology/topology_roles.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 using protocol::bucket_stage;

@@ -1,6 +1,5 @@
 #include "actors/modes/strong/sliced_requests.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema {

@@ -3,8 +3,6 @@
 #include "actors/modes/strong/round_operation.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 strong_requests::strong_requests(operation_context& context) : context_(context) {

@@ -2,7 +2,6 @@
 
 #include "commands/scripting/sliced_thread.hpp"
 #include "protocol/data/vnode_record.hpp"
-#include "storage/cached_store.hpp"
 #include "storage/losses.hpp"
 #include "storage/record_places.hpp"
 

@@ -1,7 +1,5 @@
 #include "actors/modes/strong/write_rounds.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 bool write_rounds::is_under_way() const {

@@ -5,7 +5,6 @@
 #include "protocol/data/dot_clock.hpp"
 
 #include <map>
-#include <tuple>
 
 namespace crema::simulation {
 

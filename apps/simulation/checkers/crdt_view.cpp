@@ -1,7 +1,5 @@
 #include "apps/simulation/checkers/crdt_view.hpp"
 
-#include <algorithm>
-
 namespace crema::simulation {
 
 std::vector<std::pair<crdt_state::item, crdt_state::cell>> items_of(const crdt_state& state) {

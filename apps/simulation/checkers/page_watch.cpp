@@ -2,8 +2,6 @@
 
 #include "messages/sync.hpp"
 
-#include <algorithm>
-
 namespace crema::simulation {
 
 namespace {

@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 namespace crema::simulation {
 
 void check_primaries_stay_spread(world& w, size_t node) {

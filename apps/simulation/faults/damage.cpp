@@ -5,8 +5,6 @@
 #include "protocol/convergent/large/rows.hpp"
 #include "storage/keys.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 namespace crema::simulation {

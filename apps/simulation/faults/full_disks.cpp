@@ -4,8 +4,6 @@
 #include "apps/simulation/faults/fault_kinds.hpp"
 #include "protocol/modes/strong/blocking/blocked_clients.hpp"
 
-#include <algorithm>
-
 namespace crema::simulation {
 
 namespace {

@@ -2,7 +2,6 @@
 // random single faults practically never form.
 #include "apps/simulation/faults/fault_kinds.hpp"
 
-#include <algorithm>
 #include <iterator>
 #include <set>
 #include <utility>

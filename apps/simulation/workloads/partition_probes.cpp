@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 namespace crema::simulation::lasting {
 
 partition_probes::partition_probes(world& w, random_stream random) : w_(w), random_(random) {

@@ -11,7 +11,6 @@
 #include <caf/scheduler/test_coordinator.hpp>
 
 #include <functional>
-#include <optional>
 #include <queue>
 #include <unordered_map>
 #include <vector>

@@ -1,7 +1,6 @@
 #include "apps/simulation/world/world_impl.hpp"
 
 #include "actors/node/node_setup.hpp"
-#include "actors/shared/awaited_replies.hpp"
 #include "apps/simulation/world/watched_store.hpp"
 #include "base/bytes.hpp"
 

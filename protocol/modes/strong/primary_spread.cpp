@@ -4,7 +4,6 @@
 #include "protocol/ring/even_leaders.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema::protocol::strong {

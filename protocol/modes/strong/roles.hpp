@@ -4,7 +4,6 @@
 
 #include "base/types.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>

@@ -2,7 +2,6 @@
 
 #include "protocol/modes/strong/leases.hpp"
 
-#include <algorithm>
 #include <cassert>
 
 namespace crema::protocol::strong {

@@ -17,7 +17,6 @@
 //   * A node stops only when its pollers are settled.
 #pragma once
 
-#include "base/tunable.hpp"
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/blocking/wait_orders.hpp"
 #include "protocol/planted.hpp"

@@ -1,6 +1,5 @@
 #include "protocol/modes/strong/checks/replica_audit.hpp"
 
-#include <algorithm>
 #include <cassert>
 
 namespace crema::protocol::strong {

@@ -1,6 +1,5 @@
 #include "protocol/modes/strong/checks/replica_comparison.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace crema::protocol::strong {

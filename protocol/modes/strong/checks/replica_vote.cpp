@@ -1,7 +1,5 @@
 #include "protocol/modes/strong/checks/replica_vote.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol::strong {
 
 replica_verdict judge_replicas(const std::map<node_id, replica_content>& replicas,

@@ -26,7 +26,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
 namespace crema::protocol::strong {
 

@@ -3,7 +3,6 @@
 // search waits for it until an operator removes it.
 #pragma once
 
-#include "protocol/modes/strong/log/log_copy.hpp"
 #include "protocol/modes/strong/log/log_leader.hpp"
 #include "protocol/modes/strong/roles.hpp"
 

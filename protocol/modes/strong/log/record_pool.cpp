@@ -4,8 +4,6 @@
 #include "protocol/modes/strong/log/lost_records.hpp"
 #include "protocol/modes/strong/page_round.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol::strong {
 
 namespace {

@@ -11,7 +11,6 @@
 
 #include <boost/container/flat_map.hpp>
 
-#include <chrono>
 #include <deque>
 #include <map>
 #include <optional>

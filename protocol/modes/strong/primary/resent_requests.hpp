@@ -8,8 +8,6 @@
 #include "base/lease_clock.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
 
-#include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>

@@ -2,8 +2,6 @@
 
 #include "protocol/modes/strong/transactions/hot_keys.hpp"
 
-#include <algorithm>
-
 namespace crema::protocol::strong {
 
 namespace {

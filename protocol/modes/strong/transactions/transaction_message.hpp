@@ -13,7 +13,6 @@
 
 #include <chrono>
 #include <tuple>
-#include <utility>
 
 namespace crema::protocol::strong {
 
