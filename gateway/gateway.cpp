@@ -76,6 +76,7 @@ void gateway::stop() {
   implementation_->env.opts().sentinel->watch(nullptr);
   implementation_->clients.stop();
   implementation_->env.passwords.stop(); // Its answers would find nobody.
+  implementation_->env.acl_loads.stop();
   implementation_->env.long_reads.stop();
   implementation_->web.stop();
 }
@@ -90,6 +91,8 @@ client_exchange& gateway::exchange() { return implementation_->env.peers; }
 void gateway::set_condition(const protocol::node_condition& condition) {
   auto& own = *implementation_;
   auto before = own.env.condition();
+  if (before->standing != condition.standing && condition.standing == protocol::node_standing::majority)
+    own.clients.returned();
   own.env.set_condition(condition);
   if (before->starting && !condition.starting)
     own.clients.ready();

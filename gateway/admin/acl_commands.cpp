@@ -149,7 +149,7 @@ void load_acl_text(call& c, std::string text, bool drops_others,
             return {{}, "the rules of the user '" + x.name + "' need all members to be upgraded first"};
         return {std::move(*changes), {}};
       },
-      of_file ? reply_when_recorded(of_file) : reply_ok());
+      of_file ? reply_when_recorded(of_file) : reply_ok(), true);
 }
 
 /// KV.ACL text [DROP]. It does the work of SETUSER and DELUSER, so it needs the rights to them.

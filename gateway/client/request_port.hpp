@@ -54,6 +54,7 @@ struct password_check {
 /// errc::stale_epoch if the change was made from an outdated ring.
 struct user_update {
   std::function<users_wanted()> prepare;
+  bool is_long = false; ///< It may hash thousands of passwords, so logins and other changes must not wait for it.
 };
 /// An order of the kind `confirm` or `spread`. Answered when this gateway has the epoch that the order reports.
 struct roll_call {

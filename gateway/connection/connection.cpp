@@ -12,6 +12,9 @@ connection::connection(environment& env, statistics& stats, request_port& port, 
       dispatcher_(client_, pipeline_, requests_) {}
 
 bool connection::wants_input() const {
+  constexpr size_t unsent_before_login_max = 4096;
+  if (!is_logged_in() && unsent().size() > unsent_before_login_max)
+    return false;
   return !client_.closing && !requests_.abandoned() && !client_.killed() && !client_.paused() &&
          pipeline_.has_room(requests_.port().window()) && !dispatcher_.waits_for_node();
 }

@@ -75,8 +75,8 @@ bool dispatcher::shed() {
 }
 
 bool dispatcher::must_wait(const command& spec, const argument_views& args) {
-  waits_for_node_ = false;
-  if (pipeline_.wait_for_barrier())
+  waits_for_node_ = doubts_users();
+  if (waits_for_node_ || pipeline_.wait_for_barrier())
     return true;
   if (!spec.accepts(args.size()))
     return false;
@@ -201,16 +201,20 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
 result<void> dispatcher::admit(call& c) {
   const auto& spec = c.spec;
   auto is_served = client_.via().serves(spec); // If it is not, the client is told that, whatever else is wrong.
+  auto aborts = [&] { return spec.has(flag::ends_transaction) && std::exchange(client_.multi, {}).open; };
+  auto refusal = [&](std::string why) {
+    return fail(aborts() ? "EXECABORT Transaction discarded because of: " + why : std::move(why));
+  };
   if (is_served && !spec.accepts(c.args.size())) {
-    if (spec.has(flag::ends_transaction) && std::exchange(client_.multi, {}).open)
+    if (aborts())
       return fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
     return wrong_arity(spec.name);
   }
   auto is_open = spec.has(flag::no_auth) || is_open_to_sentinel_clients(c);
   if (client_.user() == nullptr && !is_open)
     return fail("NOAUTH Authentication required.");
-  if (is_served && !is_open)
-    CREMA_CHECK(client_.check_right(spec, c.args));
+  if (auto allowed = is_served && !is_open ? client_.check_right(spec, c.args) : result<void>{}; !allowed)
+    return refusal(allowed.error().text);
   if (client_.info.on_sentinel_port)
     CREMA_CHECK(check_on_sentinel_port(c));
   if (client_.subscriptions() > 0 && !client_.info.resp3 && !spec.has(flag::while_subscribed))
@@ -221,10 +225,8 @@ result<void> dispatcher::admit(call& c) {
                                       client_.info.address);
   else if (spec.has(flag::container) && c.args.size() > 1) // A known subcommand has a row of its own.
     client_.env.logs.unsupported.note(fmt::format("{}|{}", spec.name, c.args[1].substr(0, 64)), client_.info.address);
-  if (auto busy = client_.env.busy.empty() ? std::string_view{} : busy_text_for(spec); !busy.empty()) {
-    auto aborts = spec.has(flag::ends_transaction) && std::exchange(client_.multi, {}).open;
-    return fail((aborts ? "EXECABORT Transaction discarded because of: BUSY " : "BUSY ") + std::string{busy});
-  }
+  if (auto busy = client_.env.busy.empty() ? std::string_view{} : busy_text_for(spec); !busy.empty())
+    return refusal("BUSY " + std::string{busy});
   if (spec.has(flag::controls_transaction))
     return {};
   if (client_.multi.refused)

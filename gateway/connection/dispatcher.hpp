@@ -17,7 +17,7 @@ public:
   /// @returns false if the command has to wait. It is then to be offered again.
   bool try_run(const argument_views& parsed, std::string_view text, bool overdue);
   /// True while a command waits until the node has started.
-  bool waits_for_node() const { return waits_for_node_ && !client_.env.ready(); }
+  bool waits_for_node() const { return waits_for_node_ && (!client_.env.ready() || doubts_users()); }
   /// Writes the errors of the overdue commands that were shed since the last reply.
   void report_shed();
   /// Answers input that is not a valid command.
@@ -33,6 +33,7 @@ public:
 
 private:
   const argument_views& look_up(const argument_views& args);
+  bool doubts_users() const { return client_.env.doubts_users(client_.stats.now_us); }
   bool shed();
   bool must_wait(const command& spec, const argument_views& args);
   std::string_view busy_text_for(const command& spec) const;

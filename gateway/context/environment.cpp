@@ -70,6 +70,7 @@ void environment::set_users(acl::stored_users stored, uint64_t epoch) {
   auto has_skipped = std::exchange(epoch_, epoch) + 1 < epoch;
   if (users_ && users_->stored() == stored)
     return;
+  has_users_ = !stored.empty();
   auto missed = !ready() ? gap::start : has_skipped ? gap::epochs : gap::none;
   auto next = users_ ? users_->successor(std::move(stored), missed)
                      : acl::user_table{std::move(stored), opts_.recovery_password, opts_.disabled};

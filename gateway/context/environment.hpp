@@ -51,6 +51,9 @@ public:
   std::shared_ptr<const acl::user_table> users() const { return std::atomic_load(&users_); }
   /// Grows after users() has changed. It is cheap enough for every command.
   uint64_t users_version() const { return users_version_.load(std::memory_order_acquire); }
+  /// True while clients wait, because this node may have missed a change of users (return_watch.hpp).
+  bool doubts_users(uint64_t now_us) const { return has_users_ && now_us > users_trusted_until_us; }
+  bool doubts_users() const { return has_users_ && doubts_users(steady_us()); }
   shared_settings settings() const { return std::atomic_load(&settings_); }
   /// Returns an empty string if the setting is not set.
   std::string setting(const std::string& name) const;
@@ -107,6 +110,7 @@ public:
 
   // Threads for slow work. They are declared after the tables, so they end first.
   acl::password_checker passwords;
+  config::worker_pool acl_loads{"crema-acl-load", config::worker_pool::on_demand{}};
   config::worker_pool long_reads{"crema-long-read", config::worker_pool::on_demand{}}; ///< Runs each long_read.
 
   /// Announces each set_view(). It is shared because a waiter may outlive the environment.
@@ -118,6 +122,8 @@ public:
   peer_exchange peers{*this};
   std::atomic<bool> cut_off{false}; ///< sentinel_state::sends_clients_away().
   const uint64_t started_ms;
+  std::atomic<uint64_t> users_trusted_until_us{UINT64_MAX};
+  view_news users_trusted; ///< Announces each new value of that time.
   std::atomic<uint32_t> max_clients;
   std::atomic<int64_t> idle_timeout_s{0}; ///< An idle client is disconnected after this time. 0: never.
 
@@ -125,7 +131,7 @@ private:
   void set_users(acl::stored_users stored, uint64_t epoch);
 
   std::shared_ptr<const protocol::node_condition> condition_;
-  std::atomic<bool> ready_{false}, drained_{false};
+  std::atomic<bool> ready_{false}, drained_{false}, has_users_{false};
   options opts_;
   std::mutex mutex_;                                       ///< Serializes set_view().
   std::vector<std::unique_ptr<const cluster_view>> views_; ///< All views so far. They are small and change rarely.

@@ -1,4 +1,4 @@
-// Who has changed something in the cluster is answered when this node goes by it.
+// Callbacks that wait until a number, such as the epoch of the view, has reached a value.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,6 @@ namespace crema::gateway::resp {
 /// Thread-safe.
 class view_news {
 public:
-  /// The epoch of the newest view.
   void heard(uint64_t epoch) {
     std::multimap<uint64_t, std::function<void()>> ready;
     {

@@ -1,5 +1,6 @@
 #include "gateway/dispatch/settings_edit.hpp"
 
+#include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/requester.hpp"
 
 namespace crema::gateway::resp {
@@ -14,10 +15,28 @@ std::vector<protocol::user_change> changed_settings(const settings_draft& draft)
   return changes;
 }
 
+/// The confirmed ring may be newer than the one by which the command was admitted.
+user_update while_allowed(const call& c, user_update update) {
+  if (c.client.user() == nullptr) // The Sentinel port may need no login.
+    return update;
+  auto words = std::vector<std::string>(c.args.begin(), c.args.begin() + std::min<ptrdiff_t>(c.args.size(), 2));
+  update.prepare = [&env = c.env, &spec = c.spec, &bucket = c.client.bucket(), words = std::move(words),
+                    who = c.client.user(), prepare = std::move(update.prepare)]() -> users_wanted {
+    auto wanted = prepare();
+    auto now = env.users()->find(who->name);
+    if (now == nullptr || now->generation != who->generation ||
+        acl::judge(*now, spec, {words.begin(), words.end()}, bucket).why != acl::denial::none)
+      return {{}, "this user has lost the right to the command, so nothing was changed"};
+    return wanted;
+  };
+  return update;
+}
+
 /// Later commands of the client wait, because the change may concern them.
 void edit_ring(call& c, user_update update, completion_fn complete) {
   constexpr roll_call confirm{topology_order::kind::confirm}, spread{topology_order::kind::spread};
-  auto step = [=, update = std::move(update), complete = std::move(complete), retries = 100](completion& done) mutable {
+  auto step = [=, update = while_allowed(c, std::move(update)), complete = std::move(complete),
+               retries = 100](completion& done) mutable {
     auto is_ok = done.reply.status == errc::ok;
     if (done.part == confirm_part && is_ok)
       done.requests.send({done.sequence, store_part}, update);
@@ -35,8 +54,9 @@ void edit_ring(call& c, user_update update, completion_fn complete) {
 
 } // namespace
 
-void edit_users(call& c, users_edit apply, completion_fn complete) {
-  edit_ring(c, {[&env = c.env, apply = std::move(apply)] { return apply(*env.users()); }}, std::move(complete));
+void edit_users(call& c, users_edit apply, completion_fn complete, bool is_long) {
+  edit_ring(c, {[&env = c.env, apply = std::move(apply)] { return apply(*env.users()); }, is_long},
+            std::move(complete));
 }
 
 void edit_settings(call& c, settings_edit apply, void (*on_failure)(completion&)) {

@@ -22,7 +22,8 @@ enum edit_part : uint32_t { confirm_part, store_part, spread_part };
 /// Runs on another thread, and perhaps several times.
 using users_edit = std::function<users_wanted(const acl::user_table&)>;
 /// Fails if a node that is up does not apply the change in time, because a revoked right would still hold there.
-void edit_users(call& c, users_edit apply, completion_fn complete);
+/// @param is_long as in user_update.
+void edit_users(call& c, users_edit apply, completion_fn complete, bool is_long = false);
 
 /// Runs on another thread, and perhaps several times. @returns the text to reply with; empty: OK.
 using settings_edit = std::function<result<std::string>(settings_draft&)>;

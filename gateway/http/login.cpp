@@ -74,6 +74,10 @@ std::optional<client> login::known(const exchange& of) const {
 }
 
 void login::identify(const exchange& of, const std::function<void(client)>& then) {
+  if (auto now_us = env_.steady_us(); env_.doubts_users(now_us)) {
+    auto again = node_.text_for([this, &of, then](size_t, client_reply&&) { identify(of, then); });
+    return env_.users_trusted.when(now_us, [again] { again({}); });
+  }
   if (auto found = known(of))
     return then(std::move(*found));
   auto given = credentials_in(header(of.asked(), field::authorization));

@@ -101,9 +101,9 @@ struct node_visitor {
     return [answer = answer](std::string text) { answer(reply_with_text(std::move(text))); };
   }
 
-  /// Hashing a password is slow, so it has a thread of its own.
-  void on_password_thread(std::function<void()> job) const {
-    if (!env.passwords.later(std::move(job)))
+  /// Hashing a password is slow, so it has a thread of its own. A whole ACL file has another one.
+  void on_password_thread(std::function<void()> job, bool is_long = false) const {
+    if (!(is_long ? env.acl_loads.later(std::move(job)) : env.passwords.later(std::move(job))))
       answer(failed_reply(errc::busy, "too many passwords are being checked: try again"));
   }
 
@@ -216,7 +216,7 @@ struct node_visitor {
   }
 
   void operator()(user_update& x) const {
-    on_password_thread([answer = answer, prepare = std::move(x.prepare), &node = backend] {
+    auto store = [answer = answer, prepare = std::move(x.prepare), &node = backend] {
       auto wanted = prepare();
       if (!wanted.refused.empty())
         return answer(failed_reply(errc::bad_request, std::move(wanted.refused)));
@@ -224,7 +224,8 @@ struct node_visitor {
         return answer({});
       node.topology({topology_order::kind::users, {}, {}, std::move(wanted.changes)},
                     [answer](std::string text) { answer(topology_reply(std::move(text))); });
-    });
+    };
+    on_password_thread(std::move(store), x.is_long);
   }
 
   void operator()(roll_call x) const {

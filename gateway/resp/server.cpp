@@ -37,7 +37,8 @@ std::string text_of(const tcp::endpoint& e) {
 
 } // namespace
 
-server::server(environment& env, client_backend& backend) : env_(env) {
+server::server(environment& env, client_backend& backend)
+    : env_(env), return_watch_(env, backend, doors_loop_, [this] { ready(); }) {
   for (size_t i = 0; i < env.stats.threads(); ++i)
     workers_.push_back(std::make_unique<worker>(env, backend, i, doors_loop_));
   env_.hooks.close_clients = [this](const std::vector<uint64_t>& ids) {
@@ -149,6 +150,7 @@ std::optional<std::string> server::start() {
   for (auto& w : workers_)
     w->start();
   env_.hooks.follow_idle_timeout();
+  return_watch_.start();
   thread_ = config::start_thread("crema-accept", [this] { doors_loop_.run(); });
   return {};
 }
@@ -167,6 +169,7 @@ void server::stop() {
       opened->retry.cancel();
     }
     watch_timer_.cancel();
+    return_watch_.stop();
     closed.set_value();
   });
   closed.get_future().wait();
@@ -186,6 +189,10 @@ void server::drained() {
 void server::ready() {
   for (auto& w : workers_)
     w->ready();
+}
+
+void server::returned() {
+  boost::asio::post(doors_loop_, [this] { return_watch_.doubt(); });
 }
 
 /// A disk that blocks writes blocks the workers too. While the node steps aside, their connections are ended from here.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/resp/busy_watch.hpp"
+#include "gateway/resp/return_watch.hpp"
 #include "gateway/resp/worker.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -30,6 +31,8 @@ public:
   void drained();
   /// environment::ready() has become true.
   void ready();
+  /// The node reaches a majority again.
+  void returned();
   /// Where it listens, once started.
   uint16_t port() const { return port_; }
 
@@ -63,6 +66,7 @@ private:
   std::vector<worker*> responsive_; // The workers that get new connections.
   boost::asio::steady_timer watch_timer_{doors_loop_};
   busy_watch busy_watch_{env_, doors_loop_};
+  return_watch return_watch_;
   size_t next_ = 0; // Worker to get the next connection.
   bool out_of_descriptors_ = false;
   bool running_ = false;

@@ -74,9 +74,9 @@ void worker::join() {
 }
 
 void worker::post(std::function<void()> what) {
-  loop_.post([stopped = stopped_, what = std::move(what)] {
+  loop_.post([this, stopped = stopped_, what = std::move(what)]() mutable {
     if (!*stopped)
-      what();
+      !held_.empty() || env_.doubts_users() ? held_.push_back(std::move(what)) : what();
   });
 }
 

@@ -63,13 +63,14 @@ public:
   /// Waits until that is done.
   void join();
 
-  /// On the worker's thread, unless it has stopped by then. Thread-safe.
+  /// Runs it on the worker's thread, unless that has stopped by then. It waits while environment::doubts_users(),
+  /// because it may pass a message or an element to a client. Thread-safe.
   void post(std::function<void()> what);
   /// Of a connection that was just accepted. Thread-safe.
   void adopt_later(boost::asio::ip::tcp::socket socket, client_info info);
   /// environment::drained() has changed. Thread-safe.
   void drained();
-  /// environment::ready() has become true. Thread-safe.
+  /// environment::ready() has become true, or doubts_users() false. Thread-safe.
   void ready();
   /// Posts a probe to the thread. @returns false if the thread has not run the previous one yet. Thread-safe.
   bool probe();
@@ -185,6 +186,7 @@ private:
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   blocking_adapter poller_{*this};
   key_tracker tracking_{*this};
+  std::vector<std::function<void()>> held_; // Posted while the users were in doubt.
   bool draining_ = false;
   uint64_t users_version_ = 0;
   size_t open_ = 0; // Connections.

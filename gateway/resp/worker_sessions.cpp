@@ -33,9 +33,16 @@ void worker::drained() {
 }
 
 void worker::ready() {
-  post([this] {
+  loop_.post([this, stopped = stopped_] {
+    if (*stopped || env_.doubts_users())
+      return;
+    follow_users();
     look_at_clock();
+    auto held = std::exchange(held_, {});
     for_each_session([](client_socket& s) { s.pump(); });
+    for (const auto& what : held)
+      if (!*stopped)
+        what();
   });
 }
 

@@ -1,5 +1,6 @@
 """A right ends when its revocation is acknowledged, whatever its connection is doing and wherever it is connected."""
 
+import concurrent.futures
 import threading
 
 import resp
@@ -180,6 +181,29 @@ class Revocation(ClusterCase):
             self.assertEqual([n1.ask("ACL", "DELUSER", "app"), n1.ask("ACL", "SETUSER", "app", ">new", *EVERYTHING)], [1, "OK"])
             n3.resume()
             self.assert_error(old.read_reply(), "NOAUTH", "deleted")
+
+    def test_no_state_of_a_connection_outlasts_a_revocation_during_a_pause_of_its_node(self):
+        cluster = self.started()
+        n1, n3 = cluster["n1"], cluster["n3"]
+        with n1.client(3 * SOON) as admin:
+            reader, worker, listener, usurper = (Scene(self, name, admin, n3.port) for name in ("a", "b", "c", "d"))
+            worker.client.socket.sendall(resp.encode(("BRPOP", worker.key, 0)))
+            wait_until(lambda: b"flags=b" in admin.call("CLIENT", "LIST", "ID", worker.id), SOON, "the client is blocked")
+            listener.must(("SUBSCRIBE", listener.key))
+            n3.pause()
+            wait_until(lambda: n1.sees("n3", "down"), SOON, "n1 has noticed the pause")
+            self.assertEqual(admin.call("ACL", "DELUSER", "a", "b", "c", "d"), 4)
+            wait_until(lambda: admin.call("SET", reader.key, "private") == "OK", SOON, "the bucket serves")
+            admin.pipeline([("LPUSH", worker.key, "private"), ("PUBLISH", listener.key, "private")])
+            reader.client.socket.sendall(resp.encode(("GET", reader.key)))
+            usurper.client.socket.sendall(resp.encode(("ACL", "SETUSER", "d", "nopass", *EVERYTHING)))
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                over_http = pool.submit(ask, n3, "GET", "/buckets/app/keys/k", Authorization=basic("a", "any"))
+                n3.resume()
+                self.assertEqual([x.name for x in (reader, worker, listener, usurper) if b"private" in x.heard()], [])
+                self.assertEqual(over_http.result().status, 401)
+            self.assertEqual(admin.call("ACL", "USERS"), [b"default"])
+            wait_until(lambda: admin.call("LLEN", worker.key) == 1, SOON, "the job is still there")
 
     def test_each_node_continues_from_the_change_that_another_has_acknowledged(self):
         clients = [node.client() for node in self.started()]

@@ -133,6 +133,42 @@ TEST(AclCommands, AChangeIsMadeFromTheConfirmedRing) {
   EXPECT_EQ(changes[0].after, "off resetchannels -@all");
 }
 
+TEST(AclCommands, AUserThatTheConfirmedRingRestrictsChangesNothing) {
+  for (const auto& now : {acl::stored_users{}, acl::stored_users{{"app", "on nopass ~* &* +@all -acl"}}}) {
+    dialogue d{with_users({{"app", "on nopass ~* &* +@all"}})};
+    EXPECT_EQ(d.call({"AUTH", "app", "x"}), "+OK\r\n");
+    d.send({"ACL", "SETUSER", "app", "on", "nopass", "+@all"});
+    auto prepare = d.confirm_ring().as<user_update>().prepare;
+    show_users(d, now, 1);
+    EXPECT_TRUE(contains(prepare().refused, "lost the right"));
+  }
+}
+
+TEST(AclCommands, FewRepliesAreHeldBeforeALogin) {
+  dialogue d{with_users({{"default", with_password("secret")}})};
+  std::string pings;
+  for (int i = 0; i < 10'000; ++i)
+    pings += encoded({"PING"});
+  EXPECT_LT(d.talk.consume(pings), pings.size());
+  EXPECT_LT(d.talk.unsent().size(), 8192U);
+}
+
+TEST(AclCommands, OnlyTheLoadOfAFileIsLong) {
+  dialogue load, change;
+  load.send({"KV.ACL", "user app on"});
+  change.send({"ACL", "DELUSER", "app"});
+  EXPECT_TRUE(load.confirm_ring().as<user_update>().is_long);
+  EXPECT_FALSE(change.confirm_ring().as<user_update>().is_long);
+}
+
+TEST(AclCommands, AForbiddenExecEndsTheTransaction) {
+  dialogue d{with_users({{"app", "on nopass ~* &* +@all -exec"}})};
+  EXPECT_EQ(d.call({"AUTH", "app", "x"}), "+OK\r\n");
+  EXPECT_EQ(d.call({"MULTI"}), "+OK\r\n");
+  EXPECT_TRUE(contains(d.call({"EXEC"}), "-EXECABORT Transaction discarded because of: NOPERM"));
+  EXPECT_EQ(d.call({"PING"}), "+PONG\r\n");
+}
+
 TEST(AclCommands, APasswordThatIsRemovedDuringItsCheckIsWrong) {
   dialogue d{with_users({{"app", with_password("old")}})};
   d.send({"AUTH", "app", "old"});
