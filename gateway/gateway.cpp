@@ -107,7 +107,7 @@ void gateway::set_condition(const protocol::node_condition& condition) {
 uint16_t gateway::resp_port() const { return implementation_->clients.port(); }
 uint16_t gateway::http_port() const { return implementation_->web.port(); }
 size_t gateway::clients() const { return implementation_->env.counters.connected; }
-bool gateway::knows_cluster_clients() const { return !implementation_->env.cluster_clients.empty(); }
+resp::slot_readers& gateway::cluster_clients() { return implementation_->env.cluster_clients; }
 
 options make_options(const config::cluster_config& cluster, const config::node_config& self) {
   options opts;

@@ -15,6 +15,10 @@ struct node_condition;
 
 namespace crema::gateway {
 
+namespace resp {
+class slot_readers;
+}
+
 class gateway {
 public:
   /// @param backend must outlive the gateway.
@@ -45,8 +49,8 @@ public:
   uint16_t http_port() const;
   /// RESP connections.
   size_t clients() const;
-  /// True if a client has read the slots of Redis Cluster at any node.
-  bool knows_cluster_clients() const;
+  /// The clients that have read the slots of Redis Cluster at any node.
+  resp::slot_readers& cluster_clients();
 
 private:
   struct implementation;

@@ -43,8 +43,8 @@ bool outlives_data(const std::string& name) {
 bool is_part_of_data(std::string name) {
   if (fs::path{name}.extension() == ".tmp")
     name = fs::path{name}.stem();
-  constexpr std::array names{"db",      "db.new",      "db.copying",  "db.copied",
-                             "cursors", "cursors.old", "joined.json", "CREATING"};
+  constexpr std::array names{"db",          "db.new",          "db.copying",  "db.copied", "cursors",
+                             "cursors.old", "cluster-clients", "joined.json", "CREATING"};
   return contains(names, name);
 }
 
@@ -118,7 +118,7 @@ status check_empty(const std::string& path) {
   auto entry = fs::directory_iterator{path, code};
   for (; !code && entry != fs::directory_iterator{}; entry.increment(code)) {
     auto name = entry->path().filename().string();
-    if (outlives_data(name) || name == "cursors" || name == "cursors.old" || unfinished)
+    if (outlives_data(name) || name == "cursors" || name == "cursors.old" || name == "cluster-clients" || unfinished)
       continue;
     if (name == "db")
       return identity_lost(path);

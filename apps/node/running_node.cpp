@@ -223,6 +223,15 @@ void running_node::watch_certificate() {
     });
 }
 
+/// A client for Redis Cluster may keep its slots through a restart of all nodes.
+file_keeper::content running_node::kept_cluster_clients() {
+  auto load = [this](const std::string& bytes) {
+    clients_.cluster_clients().learn(bytes);
+    return result<void>{};
+  };
+  return {"cluster clients", load, [this] { return clients_.cluster_clients().encoded(); }};
+}
+
 /// A compaction can find damage while no actor uses the store.
 void running_node::watch_data() {
   if (auto health = store_->health(); storage::is_damage(health.error)) {
@@ -233,6 +242,8 @@ void running_node::watch_data() {
     watch_losses();
   publish_incidents();
   watch_names();
+  if (auto added = clients_.cluster_clients().additions(); std::exchange(cluster_clients_saved_, added) != added)
+    cluster_clients_file_.note_change();
   if (auto noted = history_.note_ring(*ring_.get(), env_->origin, env_->self); !noted)
     self_.log->error("{}", noted.error().text);
 }
@@ -256,7 +267,7 @@ int running_node::run() {
   } else {
     self_.log->critical("{}", signal.error().text);
   }
-  if (signal && ring_.get()->find(env_->self) == nullptr && clients_.knows_cluster_clients())
+  if (signal && ring_.get()->find(env_->self) == nullptr && clients_.cluster_clients().additions() > 0)
     redirect_last_clients();
   stop(signal.has_value());
   watch_data();
@@ -404,7 +415,9 @@ void running_node::send_clients_away() {
   auto begun = std::chrono::steady_clock::now();
   auto passed = [&] { return std::chrono::steady_clock::now() - begun; };
   // A cluster client that was disconnected comes back to be redirected.
-  auto expects_clients = [&] { return clients_.clients() > 0 || (has_peers && clients_.knows_cluster_clients()); };
+  auto expects_clients = [&] {
+    return clients_.clients() > 0 || (has_peers && clients_.cluster_clients().additions() > 0);
+  };
   while ((expects_clients() && passed() < clients_leave) || (has_peers && passed() < requests_end))
     std::this_thread::sleep_for(poll_interval);
 }

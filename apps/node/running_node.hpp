@@ -13,6 +13,7 @@
 #include "apps/node/process_facts.hpp"
 #include "apps/node/shared_value.hpp"
 #include "config/periodic_thread.hpp"
+#include "gateway/context/slot_readers.hpp"
 #include "gateway/gateway.hpp"
 #include "storage/data_directory.hpp"
 
@@ -68,6 +69,7 @@ private:
   void record_start() const;
   void publish_incidents() const;
   void watch_certificate();
+  file_keeper::content kept_cluster_clients();
   void watch_data();
   void watch_losses();
   void watch_names();
@@ -85,7 +87,7 @@ private:
   std::mutex ending_;                 // The thread that ends the process holds it.
   const std::shared_ptr<storage::store> store_;
   const std::shared_ptr<gateway::event_log> events_;
-  event_keeper events_file_{me_.data_dir, events_, *self_.log};
+  event_keeper events_file_{me_.data_dir, *events_, *self_.log};
   const env_ptr env_;
   const protocol::ring_ptr first_ring_; // With the addresses that were known at the start.
   shared_value<protocol::ring_ptr> ring_{first_ring_};
@@ -108,6 +110,8 @@ private:
   caf::actor root_;
   actor_backend backend_;
   gateway::gateway clients_;
+  file_keeper cluster_clients_file_{me_.data_dir + "/cluster-clients", kept_cluster_clients(), *self_.log};
+  uint64_t cluster_clients_saved_ = clients_.cluster_clients().additions();
 };
 
 } // namespace crema

@@ -31,6 +31,7 @@ void append_origin(std::string& encoded, std::pair<uint64_t, uint64_t> origin) {
 bool slot_readers::insert(origin x) {
   if (!known_.insert(x).second)
     return false;
+  ++additions_;
   by_age_.push_back(x);
   if (by_age_.size() > origins_max) {
     known_.erase(by_age_.front());
@@ -76,9 +77,9 @@ bool slot_readers::has_host_of(const client_info& client) const {
   return found != known_.end() && found->first == host;
 }
 
-bool slot_readers::empty() const {
+uint64_t slot_readers::additions() const {
   std::lock_guard lock{mutex_};
-  return known_.empty();
+  return additions_;
 }
 
 } // namespace crema::gateway::resp

@@ -24,14 +24,15 @@ public:
   /// @param own_host this node's address, which a client on loopback has in the eyes of the other nodes.
   /// @returns the origins that were unknown, in the form that learn() takes.
   std::string add(const client_info& client, std::string_view own_host);
-  /// The encoding is sent to peers: two 64-bit hashes for each origin.
+  /// The encoding is sent to peers and stored: two 64-bit hashes for each origin.
   void learn(std::string_view encoded);
   std::string encoded() const;
 
   bool has(const client_info& client) const;
   /// For a connection that has not logged in or named its library yet.
   bool has_host_of(const client_info& client) const;
-  bool empty() const;
+  /// The number of origins that have been added or learned so far.
+  uint64_t additions() const;
 
 private:
   using origin = std::pair<uint64_t, uint64_t>; // The hash of the host, and that of the user and the library.
@@ -41,6 +42,7 @@ private:
   mutable std::mutex mutex_;
   std::set<origin> known_;
   std::deque<origin> by_age_;
+  uint64_t additions_ = 0;
 };
 
 } // namespace crema::gateway::resp

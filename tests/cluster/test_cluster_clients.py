@@ -107,12 +107,15 @@ def ask_as(library, node, *commands):
 class Redirections(ClusterCase):
     TIMEOUT = 180
 
-    def test_a_drained_node_that_has_restarted_knows_the_cluster_clients(self):
+    def test_a_drained_node_knows_the_cluster_clients_after_a_restart_of_all_nodes(self):
         cluster = self.cluster(buckets=STRONG, cluster_clients="owners")
         first, drained = cluster["n1"], cluster["n3"]
         ask_as("sharded", first, ("CLUSTER", "SLOTS"))
-        drained.terminate()
-        drained.start()
+        wait_until(lambda: (cluster.directory / "data/n1/cluster-clients").exists(), SOON, "n1 has saved the client")
+        for node in cluster:
+            node.terminate()
+        for node in cluster:
+            node.start()
         cluster.wait_ready()
         self.assertEqual(first.ctl("drain", "n3").returncode, 0)
         wait_until(lambda: ask_as("sharded", drained, ("GET", "k"))[0].code == "MOVED", SOON, "the client is redirected")
