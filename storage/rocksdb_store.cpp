@@ -21,9 +21,27 @@
 #include <filesystem>
 #include <limits>
 
+#ifdef __SANITIZE_THREAD__
+extern "C" void AnnotateIgnoreWritesBegin(const char* file, int line);
+extern "C" void AnnotateIgnoreWritesEnd(const char* file, int line);
+#endif
+
 namespace crema::storage {
 
 namespace {
+
+/// The leader of a write group copies the batches of the other threads. RocksDB orders that with atomics, which
+/// ThreadSanitizer cannot see. The reports have no frame of RocksDB, so no suppression can single them out.
+rocksdb::Status write_in_group(rocksdb::DB& db, const rocksdb::WriteOptions& how, rocksdb::WriteBatch& batch) {
+#ifdef __SANITIZE_THREAD__
+  AnnotateIgnoreWritesBegin(__FILE__, __LINE__); // Reads as well.
+  auto result = db.Write(how, &batch);
+  AnnotateIgnoreWritesEnd(__FILE__, __LINE__);
+  return result;
+#else
+  return db.Write(how, &batch);
+#endif
+}
 
 class rocksdb_store final : public store {
 public:
@@ -226,7 +244,7 @@ private:
       return status{database_->path + ": cannot write: " + mine.failure().ToString()};
     how.disableWAL = mine.operations() == 0; // It asks for room, and leaves no trace.
     count_nothing();
-    auto s = database_->db->Write(how, &mine.raw());
+    auto s = write_in_group(*database_->db, how, mine.raw());
     if (how.no_slowdown && s.IsIncomplete())
       return std::nullopt;
     if (!s.ok())
