@@ -32,6 +32,7 @@ BINARY = os.path.abspath(os.environ.get("CREMA_BINARY", pathlib.Path(__file__).p
 LOSE_OBJECTS = pathlib.Path(BINARY).parent / "tests/cluster/lose_objects"
 COUNT_REMAINS = pathlib.Path(BINARY).parent / "tests/cluster/count_remains"
 SANITIZED = os.environ.get("CREMA_SANITIZE", "") != ""
+ADDRESS_SANITIZED = "address" in os.environ.get("CREMA_SANITIZE", "")
 SLOWNESS = float(os.environ.get("CREMA_SLOWNESS", 1))  # Time limits of the product hold for the release build.
 START_DEADLINE = 20.0 * SLOWNESS
 DEFAULT_BUCKETS = [

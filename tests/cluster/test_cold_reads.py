@@ -7,7 +7,7 @@ import time
 import unittest
 
 import resp
-from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import ADDRESS_SANITIZED, SLOWNESS, ClusterCase, wait_until
 from test_convergent import wait_for_periods
 
 PATIENCE_MS = 60_000
@@ -19,7 +19,7 @@ def keys_of(name):
     return [f"{name}:{i:02}" for i in range(KEYS)]
 
 
-@unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
+@unittest.skipIf(ADDRESS_SANITIZED, "AddressSanitizer wants to be loaded first")
 class ColdReads(ClusterCase):
     def start_cold(self, bucket, commands):
         """One node that has run the commands, and has been restarted on a disk whose reads can be held."""

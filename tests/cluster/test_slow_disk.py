@@ -6,14 +6,14 @@ import subprocess
 import unittest
 
 import resp
-from harness import SANITIZED, ClusterCase, wait_until
+from harness import ADDRESS_SANITIZED, ClusterCase, wait_until
 
 BUCKETS = [{"name": "synced", "db": 0, "n": 1, "r": 1, "w": 1, "durability": "fsync"},
            {"name": "plain", "db": 1, "n": 1, "r": 1, "w": 1, "durability": "interval"},
            {"name": "strong", "db": 2, "n": 1, "mode": "strong"}]
 
 
-@unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
+@unittest.skipIf(ADDRESS_SANITIZED, "AddressSanitizer wants to be loaded first")
 class SlowDisk(ClusterCase):
     def start_with_hold(self, cluster):
         """-> for each node the file that makes its syncs wait."""
