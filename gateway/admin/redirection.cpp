@@ -60,9 +60,10 @@ redirection::verdict redirection::judge(const command& spec, const argument_view
   if (spec.name == "select" && spec.accepts(args.size()) &&
       env.view().find_bucket(args[1]) != &env.view().default_bucket())
     return {};
-  // Clients cannot follow MOVED without a key. MULTI is accepted so that the keys behind it are redirected.
+  // Clients cannot follow MOVED without a key. MULTI and COMMAND GETKEYS lead to a command with keys.
   auto is_unable = condition->fault.steps_aside || condition->leaves;
-  return {is_unable && !spec.has(flag::controls_transaction) ? action::hang_up : action::serve};
+  auto precedes_keys = spec.has(flag::controls_transaction) || spec.name.rfind("command", 0) == 0;
+  return {is_unable && !precedes_keys ? action::hang_up : action::serve};
 }
 
 redirection::verdict redirection::move_slot_of(std::string_view key) {

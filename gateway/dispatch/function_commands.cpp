@@ -15,13 +15,17 @@ namespace {
 using commands::function_library;
 using library_compiler = std::function<result<function_library>(const std::string& code)>;
 
-/// @param apply runs on another thread, because compiling is slow.
-void edit_libraries(call& c, bool is_idempotent,
-                    std::function<result<std::string>(settings_draft&, const library_compiler&)> apply) {
-  settings_edit edit = [apply = std::move(apply), facts = c.env.opts().facts](settings_draft& settings) {
-    return apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); });
+/// Runs on another thread, because compiling is slow. @param is_lenient it does not fail if it has been done before.
+using library_edit = std::function<result<std::string>(settings_draft&, const library_compiler&, bool is_lenient)>;
+
+void edit_libraries(call& c, bool is_lenient, const library_edit& apply) {
+  auto with = [&](bool lenient) -> settings_edit {
+    return [apply, lenient, facts = c.env.opts().facts](settings_draft& settings) {
+      return apply(
+          settings, [&facts](const std::string& code) { return facts->compile_library(code); }, lenient);
+    };
   };
-  edit_settings(c, is_idempotent ? std::move(edit) : once_per_master(c, std::move(edit)));
+  edit_settings(c, is_lenient ? with(true) : once_per_master(c, with(false), with(true)));
 }
 
 void remove_all_libraries(settings_draft& settings) {
@@ -38,8 +42,8 @@ result<void> function_load(call& c) {
   for (size_t i = 2; i + 1 < c.args.size(); ++i)
     if (!iequals(c.args[i], "replace"))
       return fail("ERR Unknown option given: " + std::string{c.args[i].substr(0, 128)});
-  auto replaces = c.args.size() > 3;
-  auto load = [replaces, code = std::string{c.args.back()}](auto& draft, const auto& compile) -> result<std::string> {
+  auto load = [code = std::string{c.args.back()}](auto& draft, const auto& compile,
+                                                  bool replaces) -> result<std::string> {
     for (const auto& x : stored_libraries(draft.before))
       if (replaces && x.code == code) // Applications repeat the command at each start.
         return std::string{x.name};
@@ -49,16 +53,17 @@ result<void> function_load(call& c) {
     CREMA_CHECK(add_library(draft, library));
     return library.name;
   };
-  edit_libraries(c, replaces, std::move(load));
+  edit_libraries(c, c.args.size() > 3, load);
   return {};
 }
 
 void function_delete(call& c) {
-  edit_libraries(c, false, [name = std::string{c.args[2]}](auto& settings, const auto&) -> result<std::string> {
-    if (!remove_library(settings, name))
+  auto remove = [name = std::string{c.args[2]}](auto& settings, const auto&, bool is_lenient) -> result<std::string> {
+    if (!remove_library(settings, name) && !is_lenient)
       return fail("ERR Library not found");
     return "";
-  });
+  };
+  edit_libraries(c, false, remove);
 }
 
 result<void> function_flush(call& c) {
@@ -66,7 +71,7 @@ result<void> function_flush(call& c) {
     return too_many_arguments(c);
   if (c.args.size() == 3 && !iequals(c.args[2], "sync") && !iequals(c.args[2], "async"))
     return fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-  edit_libraries(c, true, [](auto& settings, const auto&) {
+  edit_libraries(c, true, [](auto& settings, const auto&, bool) {
     remove_all_libraries(settings);
     return "";
   });
@@ -80,21 +85,22 @@ result<void> function_restore(call& c) {
   if (policy != "append" && policy != "replace" && policy != "flush")
     return fail("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   CREMA_TRY(auto codes, read_library_dump(c.args[2]));
-  auto restore = [policy, codes = std::move(codes)](auto& settings, const auto& compile) -> result<std::string> {
+  auto restore = [policy, codes = std::move(codes)](auto& settings, const auto& compile,
+                                                    bool replaces) -> result<std::string> {
     if (policy == "flush")
       remove_all_libraries(settings);
     std::map<std::string, function_library> restored;
     for (const auto& code : codes) { // All old libraries go first: a function may have moved from one to another.
       CREMA_TRY(auto library, compile(code));
       auto name = library.name;
-      if ((remove_library(settings, name) && policy != "replace") || !restored.emplace(name, std::move(library)).second)
+      if ((remove_library(settings, name) && !replaces) || !restored.emplace(name, std::move(library)).second)
         return fail("ERR Library " + name + " already exists");
     }
     for (const auto& [name, library] : restored)
       CREMA_CHECK(add_library(settings, library));
     return "";
   };
-  edit_libraries(c, policy != "append", std::move(restore));
+  edit_libraries(c, policy != "append", restore);
   return {};
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 /// Persisted with the ring, oldest first: (u64 command | bytes answer | varint count | varint node...)...
 constexpr const char* receipts_setting = "function-receipts";
-constexpr size_t receipts_max = 16; // Beyond it the oldest receipt is dropped.
+constexpr size_t receipts_max = 256; // Beyond it the oldest receipt is dropped.
 
 struct edit_receipt {
   uint64_t command = 0; ///< The hash of its arguments.
@@ -52,12 +52,18 @@ uint64_t hash_of_arguments(const argument_views& args) {
   return hash;
 }
 
+bool is_in_force(const settings_edit& lenient, settings_draft draft) {
+  return lenient(draft) &&
+         all_of(draft.changes, [&](const auto& x) { return draft.before.text_of(x.first) == x.second; });
+}
+
 } // namespace
 
-settings_edit once_per_master(const call& c, settings_edit apply) {
+settings_edit once_per_master(const call& c, settings_edit apply, settings_edit lenient) {
   if (!c.env.cluster_enabled() || !protocol::has_slots_by_owner(*c.env.settings(), c.env.opts().slots_by_owner))
     return apply;
-  return [apply = std::move(apply), command = hash_of_arguments(c.args), self = c.env.opts().self,
+  return [apply = std::move(apply), lenient = std::move(lenient), command = hash_of_arguments(c.args),
+          self = c.env.opts().self,
           is_cluster_client = c.env.cluster_clients.has(c.client.info)](settings_draft& settings) {
     auto receipts = read_receipts(settings);
     auto earlier = std::find_if(receipts.begin(), receipts.end(), [&](const auto& x) { return x.command == command; });
@@ -68,7 +74,8 @@ settings_edit once_per_master(const call& c, settings_edit apply) {
       if (earlier != receipts.end())
         receipts.erase(earlier);
       receipts.push_back({command, *answer, {self}});
-    } else if (is_cluster_client && earlier != receipts.end() && earlier->answered_by.insert(self).second) {
+    } else if (is_cluster_client && earlier != receipts.end() && is_in_force(lenient, settings) &&
+               earlier->answered_by.insert(self).second) {
       answer = earlier->answer;
     }
     if (answer)

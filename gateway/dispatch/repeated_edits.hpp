@@ -8,6 +8,7 @@
 namespace crema::gateway::resp {
 
 /// Wraps an edit that fails when it is repeated. Plain clients keep getting that failure.
-settings_edit once_per_master(const call& c, settings_edit apply);
+/// @param lenient the same edit without that failure. A receipt counts only while this would change nothing.
+settings_edit once_per_master(const call& c, settings_edit apply, settings_edit lenient);
 
 } // namespace crema::gateway::resp

@@ -151,6 +151,8 @@ class Redirections(ClusterCase):
                 self.assertEqual(at_all(*command, workers=workers), ["OK"] * 3, command[:2])
             self.assertEqual([len(x) for x in at_all("SCRIPT", "LOAD", "return 1", workers=workers)], [40] * 3)
         self.assertEqual(exists(at_all("FUNCTION", "LOAD", LIBRARY, library="plain")), [False, True, True])
+        self.assertEqual(cluster["n1"].ask("FUNCTION", "LOAD", "REPLACE", LIBRARY + " -- newer"), b"counter")
+        self.assertEqual(exists(at_all("FUNCTION", "LOAD", LIBRARY)), [True] * 3)
 
 
 class Libraries(ClusterCase):
