@@ -218,6 +218,8 @@ struct node_children {
 struct node_options {
   /// Called when the ring or a member's address changes.
   std::function<void(protocol::ring_ptr)> ring_changed;
+  /// Calls its argument, on any thread, when no client acts by the users of an earlier ring any more.
+  std::function<void(std::function<void()>)> await_clients = [](const std::function<void()>& then) { then(); };
   /// Sets the address at which a peer is dialled. May be empty.
   std::function<void(node_id, const protocol::address&)> dial;
   /// Called whenever the node's condition may have changed. May be empty.

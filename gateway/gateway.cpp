@@ -76,6 +76,7 @@ void gateway::stop() {
   implementation_->env.opts().sentinel->watch(nullptr);
   implementation_->clients.stop();
   implementation_->env.passwords.stop(); // Its answers would find nobody.
+  implementation_->env.ring_edits.stop();
   implementation_->env.acl_loads.stop();
   implementation_->env.long_reads.stop();
   implementation_->web.stop();
@@ -84,6 +85,10 @@ void gateway::stop() {
 void gateway::set_view(cluster_view view) {
   lead_to_loopback(implementation_->env.opts(), view);
   implementation_->env.set_view(std::move(view));
+}
+
+void gateway::await_revoked_writes(const std::function<void()>& then) {
+  implementation_->clients.await_revoked_writes(then);
 }
 
 client_exchange& gateway::exchange() { return implementation_->env.peers; }

@@ -38,6 +38,9 @@ public:
   /// redirect clients for Redis Cluster. Call it from one thread at a time.
   void set_condition(const protocol::node_condition& condition);
 
+  /// Calls `then`, on any thread, when the writes have ended that clients began with rights that have changed since.
+  void await_revoked_writes(const std::function<void()>& then);
+
   /// The interface through which this node's actors reach the clients. It lives as long as the gateway.
   client_exchange& exchange();
 

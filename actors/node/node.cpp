@@ -184,7 +184,9 @@ void on_ring(node_self self, protocol::ring_ptr ring) {
       unlink_peer(self, {id, "a removal is final"});
   if (st.options.ring_changed)
     st.options.ring_changed(st.ring);
-  self->send(st.ring_manager, ring_taken{st.ring->epoch});
+  st.options.await_clients([root = caf::actor{self}, to = st.ring_manager, epoch = st.ring->epoch] {
+    caf::send_as(root, to, ring_taken{epoch});
+  });
   if (st.ring->find(st.env->self) == nullptr || st.ring->is_expelled(st.env->self))
     no_member_any_more(self);
   else if (std::exchange(st.left, false)) // By force, on the word of an operator who did not know.

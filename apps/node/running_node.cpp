@@ -60,6 +60,7 @@ node_options running_node::options_of_actors(vnode_clocks clocks) {
   options.removed = [this](const std::string& why) { on_removed(why); };
   options.ready = [this] { on_ready(); };
   options.ring_changed = [this](const protocol::ring_ptr& newest) { on_ring(newest); };
+  options.await_clients = [this](const std::function<void()>& then) { clients_.await_revoked_writes(then); };
   options.condition = [this](const protocol::node_condition& x) { on_condition(x); };
   options.up = [this](std::set<std::string> names) { facts_->set_members_up(std::move(names)); };
   options.oldest_version = [this](uint16_t version) {

@@ -1,10 +1,12 @@
 #include "apps/transfer/cluster_settings.hpp"
 
 #include "base/result.hpp"
+#include "base/whole_number.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
 #include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/script_times.hpp"
+#include "protocol/topology/topology_growth.hpp"
 
 #include <algorithm>
 
@@ -29,6 +31,8 @@ std::string default_of(const std::string& name) {
   constexpr protocol::script_times usual;
   if (name == protocol::setting::maxmemory || name == protocol::setting::vacate_after)
     return "0";
+  if (name == protocol::setting::databases)
+    return std::to_string(protocol::served_dbs);
   if (name == protocol::setting::cluster_clients)
     return protocol::cluster_clients_word(false);
   if (name == protocol::setting::maxmemory_policy)
@@ -83,7 +87,8 @@ result<void> restore_setting(pipeline& nodes, const std::string& name, const std
   CREMA_TRY(auto present, read_setting(nodes, name));
   if (present == saved)
     return {};
-  if (present.empty() || overwrite)
+  auto count = [](const std::string& text) { return protocol::parse_whole<uint16_t>(text).value_or(0); };
+  if (name == protocol::setting::databases ? count(saved) > count(present) : present.empty() || overwrite)
     CREMA_CHECK(ask_or_fail(nodes, {"CONFIG", "SET", name, saved}));
   else
     notes.push_back(name + " stays " + present + "; the backup has " + saved);
@@ -193,7 +198,7 @@ std::vector<failure> save_cluster_settings(pipeline& nodes, cluster_settings& sa
   saved.keyspace_events = std::move(*events);
   for (const std::string name :
        {protocol::setting::busy_after, protocol::setting::cpu_limit, protocol::setting::cluster_enabled,
-        protocol::setting::cluster_clients, protocol::setting::vacate_after}) {
+        protocol::setting::cluster_clients, protocol::setting::vacate_after, protocol::setting::databases}) {
     if (auto value = read_setting(nodes, name); !value)
       note(name + " is", value.error());
     else if (!value->empty())

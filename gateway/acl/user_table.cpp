@@ -58,6 +58,11 @@ user_table user_table::successor(stored_users stored, gap missed) const {
   return next;
 }
 
+user_ptr user_table::successor_of(const user& earlier) const {
+  auto now = find(earlier.name);
+  return now != nullptr && now->generation == earlier.generation ? now : nullptr;
+}
+
 user_ptr user_table::find(std::string_view name) const {
   if (recovery_ && name == recovery_name)
     return recovery_;

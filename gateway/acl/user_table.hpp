@@ -34,6 +34,8 @@ public:
   const stored_users& stored() const { return stored_; }
   /// Null: there is none of that name.
   user_ptr find(std::string_view name) const;
+  /// The present form of a user of an earlier table. Null if it has been deleted since.
+  user_ptr successor_of(const user& earlier) const;
   const std::map<std::string, user_ptr, std::less<>>& all() const { return by_name_; }
   /// Who has not logged in; null: that is not allowed.
   user_ptr anonymous_user() const;

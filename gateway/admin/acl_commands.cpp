@@ -341,7 +341,7 @@ void add_acl_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("server", "", {
-    {"acl", -2, for_operators | container, {}, {}, "6.0.0", "Manage users and their permissions"},
+    {"acl", -2, for_operators | container | has_secrets, {}, {}, "6.0.0", "Manage users and their permissions"},
     {"acl|cat", -2, noscript | any_time | for_operators, {}, acl_cat, "6.0.0",
      "List the categories, or the commands of one"},
     {"acl|deluser", -3, admin | noscript | any_time | for_operators, {}, acl_deluser, "6.0.0",

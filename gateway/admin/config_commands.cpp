@@ -12,6 +12,7 @@
 #include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
+#include "protocol/topology/topology_growth.hpp"
 
 #include <spdlog/logger.h>
 
@@ -95,11 +96,11 @@ parameter cluster_time(const script_time& x, const call& c, protocol::setting_ch
             if (!ms)
               return ms.error().text;
             auto value = *ms == x.usual.count() ? "" : std::to_string(*ms);
-            if (value == stored && (c.in_exec || is_always_accepted(x.setting, *ms)))
-              return std::nullopt;
-            if (c.in_exec && !is_always_accepted(x.setting, *ms))
-              return not_in_exec;
-            wanted[x.setting] = std::move(value);
+            auto is_accepted = is_always_accepted(x.setting, *ms);
+            if (c.in_exec && !is_accepted)
+              return value == stored ? std::nullopt : std::optional<std::string>{not_in_exec};
+            if (value != stored || c.in_exec || !is_accepted)
+              wanted[x.setting] = std::move(value);
             return std::nullopt;
           }};
 }
@@ -150,6 +151,23 @@ parameter overriding(const file_override& x, const std::string& configured, cons
               wanted[x.name] = std::move(*value);
             else if (*value != present)
               return obstacle;
+            return std::nullopt;
+          }};
+}
+
+/// The dbs that FLUSHALL empties and that share maxmemory. A restore raises their number by this setting.
+parameter served_dbs(const call& c, protocol::setting_changes& wanted) {
+  auto count = protocol::count_of_dbs(*c.env.settings());
+  return {protocol::setting::databases, std::to_string(count),
+          [&c, &wanted, count](std::string_view text) -> std::optional<std::string> {
+            auto number = parse_number(text, count, protocol::db_max + 1);
+            if (!number)
+              return number.error().text;
+            if (*number == count)
+              return std::nullopt;
+            if (c.in_exec)
+              return not_in_exec;
+            wanted[protocol::setting::databases] = std::to_string(*number);
             return std::nullopt;
           }};
 }
@@ -265,6 +283,7 @@ std::vector<parameter> parameters(const call& c, protocol::setting_changes& want
           {"maxmemory-clients", "0"},
           client_limit(env),
           {"databases", std::to_string(last_db + 1)},
+          served_dbs(c, wanted),
           {"loglevel", opts.facts->log_level(), [&opts](auto level) { return set_log_level(opts, level); }},
           {requirepass, password_shown(env)},
           {"protected-mode", opts.protected_mode.value_or(false) ? "yes" : "no"},
@@ -411,7 +430,7 @@ void add_config_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("server", "", {
-    {"config", -2, for_operators | container, {}, {}, "2.0.0", "Get and set the run-time settings of this node"},
+    {"config", -2, for_operators | container | has_secrets, {}, {}, "2.0.0", "Get and set the run-time settings of this node"},
     {"config|get", -3, admin | noscript | any_time | at_exec | for_operators, {}, config_get, "2.0.0",
      "Get the settings that match patterns"},
     {"config|help", 2, any_time | at_exec | for_operators, {}, run_help, "5.0.0", "List the subcommands"},

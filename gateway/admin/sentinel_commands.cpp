@@ -275,7 +275,7 @@ void add_sentinel_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("sentinel", "", noscript | any_time | for_operators, {
-    {"sentinel", -2, admin | container, {}, {}, "2.8.4", "Answer as a Sentinel, under any master name"},
+    {"sentinel", -2, admin | container | has_secrets, {}, {}, "2.8.4", "Answer as a Sentinel, under any master name"},
     {"sentinel|ckquorum", 3, no_auth, {}, sentinel_ckquorum, "2.8.4", "Check that a majority of the members serves"},
     {"sentinel|config", -4, admin | has_secrets, {}, sentinel_config, "6.2.0", "GET the settings that match a pattern"},
     {"sentinel|failover", 3, admin, {}, sentinel_failover, "2.8.4", "Name another node as the master"},

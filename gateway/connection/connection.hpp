@@ -73,6 +73,8 @@ public:
   bool idle() const { return nothing_in_flight() && unsent().empty(); }
   /// Requests that the node has not answered yet.
   size_t outstanding() const { return requests_.outstanding(); }
+  /// True if the socket is gone, and the node may still carry out some of its requests.
+  bool has_abandoned_requests() const { return requests_.abandoned() && outstanding() > 0; }
   bool has_done_its_work() const { return dispatcher_.has_done_its_work(); }
   bool asked_by_operator() const { return dispatcher_.asked_by_operator(); }
   const redirection& redirects() const { return dispatcher_.redirects(); }

@@ -110,6 +110,8 @@ public:
 
   // Threads for slow work. They are declared after the tables, so they end first.
   acl::password_checker passwords;
+  /// These prepare each user_update, so that a revocation waits neither for logins nor for the load of a file.
+  config::worker_pool ring_edits{"crema-ring-edit", config::worker_pool::on_demand{}};
   config::worker_pool acl_loads{"crema-acl-load", config::worker_pool::on_demand{}};
   config::worker_pool long_reads{"crema-long-read", config::worker_pool::on_demand{}}; ///< Runs each long_read.
 

@@ -264,7 +264,7 @@ void add_kv_commands(command_table& table) {
   table.add("kv", "keyspace", {
     {"kv.del", -2, write | quorum_only | explainable, key(1, modify), run_kv_del, "0.1.0",
      "Delete a key [CONTEXT c] [W n] [PW n]"},
-    {"kv.explain", -2, readonly | explains, key(1, read_value), run_kv_explain, "0.1.0",
+    {"kv.explain", -2, readonly | explains | has_secrets, key(1, read_value), run_kv_explain, "0.1.0",
      "Show where a key is stored, or run a command and show which nodes took part"},
     {"kv.get", -2, readonly | quorum_only | explainable, key(1, read_value), run_kv_get, "0.1.0",
      "Get the context and all siblings [TTL] [R n] [PR n] [REPAIR foreground|background]"},

@@ -7,11 +7,12 @@ namespace crema::gateway::resp {
 
 namespace {
 
-std::vector<protocol::user_change> changed_settings(const settings_draft& draft) {
+/// @param is_blind the draft may be outdated, and no second attempt follows.
+std::vector<protocol::user_change> changed_settings(const settings_draft& draft, bool is_blind) {
   std::vector<protocol::user_change> changes;
   for (const auto& [name, text] : draft.changes)
-    if (auto before = draft.before.text_of(name); before != text)
-      changes.push_back({name, std::string{before}, text, true});
+    if (auto before = draft.before.text_of(name); before != text || is_blind)
+      changes.push_back({name, std::string{before}, text, true, is_blind});
   return changes;
 }
 
@@ -23,9 +24,8 @@ user_update while_allowed(const call& c, user_update update) {
   update.prepare = [&env = c.env, &spec = c.spec, &bucket = c.client.bucket(), words = std::move(words),
                     who = c.client.user(), prepare = std::move(update.prepare)]() -> users_wanted {
     auto wanted = prepare();
-    auto now = env.users()->find(who->name);
-    if (now == nullptr || now->generation != who->generation ||
-        acl::judge(*now, spec, {words.begin(), words.end()}, bucket).why != acl::denial::none)
+    auto now = env.users()->successor_of(*who);
+    if (now == nullptr || acl::judge(*now, spec, {words.begin(), words.end()}, bucket).why != acl::denial::none)
       return {{}, "this user has lost the right to the command, so nothing was changed"};
     return wanted;
   };
@@ -61,13 +61,13 @@ void edit_users(call& c, users_edit apply, completion_fn complete, bool is_long)
 
 void edit_settings(call& c, settings_edit apply, void (*on_failure)(completion&)) {
   auto text = std::make_shared<std::string>();
-  user_update update{[&env = c.env, apply = std::move(apply), text]() -> users_wanted {
+  user_update update{[&env = c.env, apply = std::move(apply), text, in_exec = c.in_exec]() -> users_wanted {
     settings_draft draft{*env.settings()};
     auto answer = apply(draft);
     if (!answer) // The reply gets its code again.
       return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
     *text = std::move(*answer);
-    return {changed_settings(draft), {}};
+    return {changed_settings(draft, in_exec), {}};
   }};
   if (c.in_exec) {
     c.requests.port().ask({}, std::move(update));

@@ -26,7 +26,7 @@ public:
   /// POST /buckets/{bucket}/keys
   void many_keys(const exchange_ptr& to, const acl::user_ptr& who);
   /// GET /buckets/{bucket}/keys
-  void list_keys(const exchange_ptr& to, const acl::user& who);
+  void list_keys(const exchange_ptr& to, const acl::user_ptr& who);
 
 private:
   /// What the client has seen in causal buckets, by the header that it sends.

@@ -35,12 +35,15 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   data_service& service;
   exchange_ptr to;
   protocol::bucket bucket;
+  acl::user_ptr who;
   std::shared_ptr<told_session> session;
   resp::key_scan walk;
   bool begun = false, first = true;
 
-  listing(data_service& s, exchange_ptr x, protocol::bucket b, std::shared_ptr<told_session> seen, resp::key_scan w)
-      : service(s), to(std::move(x)), bucket(std::move(b)), session(std::move(seen)), walk(std::move(w)) {}
+  listing(data_service& s, exchange_ptr x, protocol::bucket b, acl::user_ptr by, std::shared_ptr<told_session> seen,
+          resp::key_scan w)
+      : service(s), to(std::move(x)), bucket(std::move(b)), who(std::move(by)), session(std::move(seen)),
+        walk(std::move(w)) {}
 
   void start(uint64_t at) {
     auto go_on = [self = shared_from_this(), at](auto&&...) {
@@ -72,6 +75,10 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   }
 
   void write_round() {
+    if (auto denied = may_use(*present_user(service.env_, *who), bucket, std::nullopt, {})) {
+      close_snapshots();
+      return begun ? to->end_body(end(nullptr, to_json(*denied))) : to->answer(refuse(to->asked(), *denied));
+    }
     walk.follow(service.env_.view().buckets, service.env_.opts().partitions);
     if (!walk.done() && walk.found.empty() && walk.is_atomic()) // A cut that fails still gets an error status.
       return ask();
@@ -127,12 +134,12 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   }
 };
 
-void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
+void data_service::list_keys(const exchange_ptr& to, const acl::user_ptr& who) {
   const auto& asked = to->asked();
   const auto* bucket = bucket_of(to);
   if (bucket == nullptr)
     return;
-  if (auto denied = may_use(who, *bucket, std::nullopt, {}))
+  if (auto denied = may_use(*who, *bucket, std::nullopt, {}))
     return to->answer(refuse(asked, *denied));
   auto wrong = [&](std::string why) { to->answer(refuse(asked, make_problem("bad_parameter", std::move(why)))); };
   resp::key_scan walk{*bucket, env_.opts().partitions, resp::key_scan::kind::scan};
@@ -170,7 +177,7 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
   }
   walk.enough = limit;
   walk.has_crossed_partitions = [this] { return env_.facts().has_crossed_partitions(); };
-  std::make_shared<listing>(*this, to, *bucket, std::get<std::shared_ptr<told_session>>(session), std::move(walk))
+  std::make_shared<listing>(*this, to, *bucket, who, std::get<std::shared_ptr<told_session>>(session), std::move(walk))
       ->start(cursor);
 }
 

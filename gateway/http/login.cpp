@@ -97,6 +97,15 @@ void login::identify(const exchange& of, const std::function<void(client)>& then
     tell("too many passwords are being looked at");
 }
 
+acl::user_ptr present_user(const resp::environment& env, const acl::user& who) {
+  auto now = env.users()->successor_of(who);
+  if (now != nullptr)
+    return now;
+  auto deleted = std::make_shared<acl::user>(acl::user{who.name});
+  deleted->generation = who.generation;
+  return deleted;
+}
+
 std::optional<problem> may_see(const acl::user& who, page what) {
   switch (what) {
   case page::status:

@@ -35,6 +35,8 @@ private:
   node_calls& node_; // Brings what the poller for passwords says back to the server's loop.
 };
 
+/// For a request that goes on for long: its user as it is now. A deleted one has no rights.
+acl::user_ptr present_user(const resp::environment& env, const acl::user& who);
 /// @returns why `who` may not see this page.
 std::optional<problem> may_see(const acl::user& who, page what);
 /// ... do this with a key. @param operation nothing: a listing.

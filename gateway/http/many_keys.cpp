@@ -120,6 +120,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
   void go_on() {
     ++round;
     first = next;
+    who = present_user(service.env_, *who);
     began_us = service.env_.steady_us();
     std::vector<client_request> requests;
     std::vector<size_t> places;

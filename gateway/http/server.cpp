@@ -112,7 +112,7 @@ struct server::implementation {
     case page::buckets:
       return data.tell_buckets(to, *who);
     case page::keys:
-      return asked.method() == beast_http::verb::post ? data.many_keys(to, who) : data.list_keys(to, *who);
+      return asked.method() == beast_http::verb::post ? data.many_keys(to, who) : data.list_keys(to, who);
     case page::key:
       return data.one_key(to, who);
     }

@@ -101,11 +101,7 @@ struct node_visitor {
     return [answer = answer](std::string text) { answer(reply_with_text(std::move(text))); };
   }
 
-  /// Hashing a password is slow, so it has a thread of its own. A whole ACL file has another one.
-  void on_password_thread(std::function<void()> job, bool is_long = false) const {
-    if (!(is_long ? env.acl_loads.later(std::move(job)) : env.passwords.later(std::move(job))))
-      answer(failed_reply(errc::busy, "too many passwords are being checked: try again"));
-  }
+  void answer_busy() const { answer(failed_reply(errc::busy, "too many passwords are being checked: try again")); }
 
   void operator()(status_request) const {
     backend.status([events = env.opts().events, then = with_text()](std::string status) {
@@ -210,9 +206,11 @@ struct node_visitor {
   }
 
   void operator()(password_check& x) const {
-    on_password_thread([answer = answer, check = std::move(x), &passwords = env.passwords] {
+    auto look = [answer = answer, check = std::move(x), &passwords = env.passwords] {
       answer(reply_with_count(passwords.is_right(*check.who, check.digest) ? 1 : 0));
-    });
+    };
+    if (!env.passwords.later(std::move(look)))
+      answer_busy();
   }
 
   void operator()(user_update& x) const {
@@ -225,7 +223,8 @@ struct node_visitor {
       node.topology({topology_order::kind::users, {}, {}, std::move(wanted.changes)},
                     [answer](std::string text) { answer(topology_reply(std::move(text))); });
     };
-    on_password_thread(std::move(store), x.is_long);
+    if (!(x.is_long ? env.acl_loads : env.ring_edits).later(std::move(store)))
+      answer_busy();
   }
 
   void operator()(roll_call x) const {

@@ -19,7 +19,9 @@ void return_watch::start() {
 }
 
 void return_watch::doubt() {
-  if (!is_running_ || env_.users()->stored().empty())
+  if (!is_running_)
+    return trust_until(UINT64_MAX);
+  if (env_.users()->stored().empty())
     return;
   env_.users_trusted_until_us = 0;
   env_.users_trusted.heard(0);

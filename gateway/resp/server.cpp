@@ -35,6 +35,14 @@ std::string text_of(const tcp::endpoint& e) {
   return address_text(address.to_string(), e.port());
 }
 
+/// A function that calls `then` when it has been called so many times, on any threads.
+std::function<void()> after_calls(size_t count, std::function<void()> then) {
+  return [left = std::make_shared<std::atomic<size_t>>(count), then = std::move(then)] {
+    if (--*left == 0)
+      then();
+  };
+}
+
 } // namespace
 
 server::server(environment& env, client_backend& backend)
@@ -50,12 +58,9 @@ server::server(environment& env, client_backend& backend)
       w->unblock_client(id, last);
   };
   env_.hooks.follow_pause = [this](uint64_t spared, const std::function<void()>& then) {
-    auto left = std::make_shared<std::atomic<size_t>>(workers_.size());
+    auto count_down = after_calls(workers_.size(), then);
     for (auto& w : workers_)
-      w->follow_pause(spared, [left, then] {
-        if (--*left == 0)
-          then();
-      });
+      w->follow_pause(spared, count_down);
   };
   env_.hooks.follow_users = [this] {
     for (auto& w : workers_)
@@ -191,7 +196,18 @@ void server::ready() {
     w->ready();
 }
 
+void server::await_revoked_writes(const std::function<void()>& then) {
+  if (!running_)
+    return then();
+  auto count_down = after_calls(workers_.size(), then);
+  for (auto& w : workers_)
+    w->await_revoked_writes(count_down);
+}
+
 void server::returned() {
+  if (!running_)
+    return;
+  env_.users_trusted_until_us = 0; // At once, because the caller may release waiting commands next.
   boost::asio::post(doors_loop_, [this] { return_watch_.doubt(); });
 }
 

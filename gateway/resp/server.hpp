@@ -9,6 +9,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ public:
   void drained();
   /// environment::ready() has become true.
   void ready();
+  /// See gateway::await_revoked_writes().
+  void await_revoked_writes(const std::function<void()>& then);
   /// The node reaches a majority again.
   void returned();
   /// Where it listens, once started.
@@ -69,7 +72,7 @@ private:
   return_watch return_watch_;
   size_t next_ = 0; // Worker to get the next connection.
   bool out_of_descriptors_ = false;
-  bool running_ = false;
+  std::atomic<bool> running_{false};
   uint16_t port_ = 0;
 };
 

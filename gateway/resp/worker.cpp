@@ -131,6 +131,7 @@ void worker::adopt(int socket, client_info info) {
 
 void worker::destroy(client_socket& s) {
   poller_.put_back(s);
+  revoked_.erase(&s);
   sessions_.erase(&s);
   if (draining_ && open_ == 0)
     post([this] { end_if_settled(); });

@@ -82,6 +82,8 @@ public:
   void unblock_client(uint64_t id, const commands::reply& last);
   /// As server_hooks::follow_pause, for its own connections. Thread-safe.
   void follow_pause(uint64_t spared, std::function<void()> then);
+  /// As gateway::await_revoked_writes(), for its own connections. Thread-safe.
+  void await_revoked_writes(std::function<void()> then);
   /// To those of its connections that have said MONITOR. Thread-safe.
   void tell_monitors(const std::shared_ptr<const std::string>& line);
 
@@ -155,6 +157,7 @@ private:
   void send_idle_away();
   void review_paused();
   void await_writes();
+  void check_revoked_writes();
   /// Does it with every connection, and forgets those that are finished then.
   template <class F>
   void for_each_session(F what);
@@ -182,6 +185,10 @@ private:
   timer step_timer_{clock_, loop_};
   timer pause_timer_{clock_, loop_}, writes_timer_{clock_, loop_};
   std::vector<pause_wait> pause_waits_;
+  /// The connections that were writing when their rights changed, each with its next sequence number at that time.
+  std::unordered_map<client_socket*, uint64_t> revoked_;
+  std::vector<std::function<void()>> revoked_waits_;
+  timer revoked_timer_{clock_, loop_};
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   blocking_adapter poller_{*this};

@@ -54,9 +54,30 @@ void worker::follow_users() {
     s.follow_view();
     if (!std::exchange(s.client().rights_have_changed, false))
       return;
+    if (s.has_write_in_flight() || s.has_abandoned_requests())
+      revoked_[&s] = s.next_sequence();
     end_revoked_waits(s);
     s.pump();
   });
+}
+
+void worker::await_revoked_writes(std::function<void()> then) {
+  post([this, then = std::move(then)] {
+    follow_users();
+    revoked_waits_.push_back(then);
+    check_revoked_writes();
+  });
+}
+
+void worker::check_revoked_writes() {
+  erase_if(revoked_, [](const auto& x) {
+    auto& s = *x.first;
+    return !s.has_abandoned_requests() && (s.has_answered_before(x.second) || !s.has_write_in_flight());
+  });
+  if (!revoked_.empty())
+    return revoked_timer_.start(std::chrono::milliseconds{1}, [this] { check_revoked_writes(); });
+  for (const auto& then : std::exchange(revoked_waits_, {}))
+    then();
 }
 
 /// Ends what a connection waits for without sending commands, if its user may no longer ask for it.
@@ -216,6 +237,7 @@ void worker::end() {
   reminder_timer_.cancel();
   pause_timer_.cancel();
   writes_timer_.cancel();
+  revoked_timer_.cancel();
   poller_.stop();
   tracking_.stop();
   end_.set_value(); // This object may go now.

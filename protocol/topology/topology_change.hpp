@@ -25,6 +25,7 @@ struct user_change {
   std::string before; ///< What it is based on: with anything else in the ring it is refused.
   std::string after;
   bool is_setting = false;
+  bool is_blind = false; ///< `before` does not count.
 };
 
 /// A node that is to become a member.

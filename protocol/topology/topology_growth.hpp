@@ -9,8 +9,8 @@
 namespace crema::protocol {
 
 namespace setting {
-constexpr const char* served = "serve";        ///< Set by the founder before it serves clients, and never removed.
-constexpr const char* databases = "databases"; ///< The number of dbs, if it is above served_dbs. It only rises.
+constexpr const char* served = "serve"; ///< Set by the founder before it serves clients, and never removed.
+constexpr const char* databases = "served-databases"; ///< The number of dbs, if it is above served_dbs. It only rises.
 } // namespace setting
 
 /// The dbs 0 to 15, which such a cluster begins with.

@@ -42,7 +42,7 @@ or_refused<ring> with_users(const ring& now, const std::vector<user_change>& cha
     }
     auto user = next.users.find(x.name);
     auto rules = user != next.users.end() ? user->second : std::string_view{};
-    if ((x.is_setting ? draft.text_of(x.name) : rules) != x.before)
+    if (!x.is_blind && (x.is_setting ? draft.text_of(x.name) : rules) != x.before)
       return refused{(x.is_setting ? "'" : "user '") + x.name +
                          "' was changed by somebody else at the same time: look at it, and try again",
                      true};

@@ -1,8 +1,9 @@
 """Habits of Redis users, each tried on redis-server first and then on `crema serve`."""
 
 import signal
+import subprocess
 
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, wait_until
 from imports import Redis
 from serve import SECRET, Served
 
@@ -41,6 +42,13 @@ class RedisParity(ClusterCase):
             self.assert_error(server.ask("SELECT", 32), "ERR", "out of range")
             self.assertEqual(server.ask("CONFIG", "GET", "databases"), [b"databases", b"32"])
             self.assertEqual([server.ask("FLUSHALL", db=31), server.ask("DBSIZE", db=20)], ["OK", 0])
+
+    def test_a_restore_brings_the_number_of_dbs(self):
+        saved, fresh = (Served(self).add(*options).start().wait_ready() for options in (["--databases", 18], []))
+        self.assertEqual(saved.ask("SET", "k", "v", db=17), "OK")
+        for node, tool in (saved, "backup"), (fresh, "restore"):
+            subprocess.run([BINARY, tool, saved.cwd / "backups", "--address", node.address], check=True, capture_output=True)
+        self.assertEqual([fresh.ask("GET", "k", db=17), fresh.ask("FLUSHALL"), fresh.ask("GET", "k", db=17)], [b"v", "OK", None])
 
     def test_a_raised_line_adds_dbs_to_a_cluster_and_spares_other_buckets(self):
         nodes = Served(self)

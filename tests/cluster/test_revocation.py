@@ -1,6 +1,8 @@
 """A right ends when its revocation is acknowledged, whatever its connection is doing and wherever it is connected."""
 
 import concurrent.futures
+import http.client
+import json
 import threading
 
 import resp
@@ -205,6 +207,37 @@ class Revocation(ClusterCase):
             self.assertEqual(admin.call("ACL", "USERS"), [b"default"])
             wait_until(lambda: admin.call("LLEN", worker.key) == 1, SOON, "the job is still there")
 
+    def test_no_write_of_a_deleted_user_lands_after_the_acknowledgement(self):
+        n1, n2, _ = self.started()
+        with n1.client(3 * SOON) as admin:
+            scene = Scene(self, "writer", admin, n2.port)
+            script = "for i = 1, 3e7 do end redis.call('INCR', KEYS[1])"
+            scene.client.socket.sendall(resp.encode(("EVAL", script, 1, scene.key)) + resp.encode(("INCR", "n")) * 500)
+            wait_until(lambda: b"cmd=incr" in n2.ask("CLIENT", "LIST", "ID", scene.id), SOON, "the writes are under way", 0.005)
+            wait_until(lambda: not isinstance(admin.call("ACL", "DELUSER", "writer"), Error), 3 * SOON, "the user is deleted")
+            self.assertEqual(admin.call("SET", "n", 0), "OK")
+            scene.heard()
+            self.assertEqual(admin.call("GET", "n"), b"0")
+
+    def test_a_listing_over_http_ends_with_its_user(self):
+        n1 = self.started(1)["n1"]
+        with n1.client(3 * SOON) as admin:
+            admin.pipeline([("ACL", "SETUSER", "app", "nopass", *EVERYTHING), *(("SET", f"{i:02000}", 1) for i in range(12_000))])
+            connection = http.client.HTTPConnection("127.0.0.1", n1.entry["http_port"], timeout=SOON)
+            self.addCleanup(connection.close)
+            connection.request("GET", "/buckets/app/keys", headers={"Authorization": basic("app", "any")})
+            listing = connection.getresponse()
+            self.assertEqual(admin.call("ACL", "DELUSER", "app"), 1)
+            body = json.load(listing)
+        self.assertEqual(body["error"]["code"], "not_allowed")
+        self.assertLess(len(body["keys"]), 12_000)
+
+    def test_the_last_of_several_settings_in_a_transaction_holds(self):
+        n1 = self.started(1)["n1"]
+        with n1.client() as admin:
+            admin.pipeline([("MULTI",), *(("CONFIG", "SET", "busy-reply-threshold", ms) for ms in (20_000, 30_000, 40_000)), ("EXEC",)])
+            wait_until(lambda: admin.call("CONFIG", "GET", "busy-reply-threshold")[1] == b"40000", SOON, "the last value is stored")
+
     def test_each_node_continues_from_the_change_that_another_has_acknowledged(self):
         clients = [node.client() for node in self.started()]
         library = "#!lua name=lib\nredis.register_function('f', function() return %d end)"
@@ -275,6 +308,7 @@ class Connections(ClusterCase):
             with resp.Client(port) as monitor, resp.Client(port) as client:
                 self.assertEqual([monitor.call("MONITOR"), client.call("CONFIG", "SET", "slowlog-log-slower-than", 0)], ["OK"] * 2)
                 client.call("MIGRATE", "127.0.0.1", port, "missing", 0, 10, "AUTH", "hunter2")
+                client.pipeline([("ACL", "SETUSR", "app", ">hunter2"), ("KV.EXPLAIN", "MIGRATE", "AUTH", "hunter2")])
                 self.assertNotIn("hunter2", str(client.call("SLOWLOG", "GET", -1)))
                 client.call("ECHO", "end")
                 self.assertNotIn("hunter2", str(list(iter(lambda monitor=monitor: monitor.read_reply().split("] ")[1], '"ECHO" "end"'))))

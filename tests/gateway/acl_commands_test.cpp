@@ -162,7 +162,9 @@ TEST(AclCommands, OnlyTheLoadOfAFileIsLong) {
 }
 
 TEST(AclCommands, AForbiddenExecEndsTheTransaction) {
-  dialogue d{with_users({{"app", "on nopass ~* &* +@all -exec"}})};
+  auto opts = with_users({{"app", "on nopass ~* &* +@all -exec"}});
+  opts.cluster_now.buckets.front().mode = *protocol::mode_named("strong");
+  dialogue d{opts};
   EXPECT_EQ(d.call({"AUTH", "app", "x"}), "+OK\r\n");
   EXPECT_EQ(d.call({"MULTI"}), "+OK\r\n");
   EXPECT_TRUE(contains(d.call({"EXEC"}), "-EXECABORT Transaction discarded because of: NOPERM"));

@@ -27,7 +27,7 @@ TEST(ConfigCommands, SetChangesTheLogLevelAndNothingElse) {
   EXPECT_EQ(d.call({"CONFIG", "SET", "loglevel", "warning"}), "+OK\r\n") << "Redis' name of it";
   EXPECT_EQ(level, "warn");
   EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "loglevel", "loud"}), "-ERR CONFIG SET failed"));
-  EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "timeout", "1"}), "it is '0' in crema"));
+  EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "tcp-keepalive", "1"}), "it is '300' in crema"));
   EXPECT_EQ(level, "warn");
 }
 
