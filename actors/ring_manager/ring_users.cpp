@@ -37,26 +37,31 @@ void propose_users(ring_manager_self self) {
     auto order = st.user_orders.take();
     auto result = protocol::with_users(st.ring(), order.changes);
     auto* next = std::get_if<protocol::ring>(&result);
-    if (next != nullptr && changes_nothing(st.ring(), *next)) {
+    if (next == nullptr) {
+      const auto& wrong = std::get<protocol::refused>(result);
+      auto refusal = error_json(wrong.why);
+      if (wrong.is_outdated)
+        refusal["outdated"] = true;
+      order.answer(json_text(refusal));
+      continue;
+    }
+    if (changes_nothing(st.ring(), *next)) {
       order.answer(json_text(nlohmann::json{{"epoch", st.ring().epoch}}));
       continue;
     }
-    auto why = next == nullptr ? std::get<protocol::refused>(result).why : too_old_for(st, *next);
-    auto needs_upgrade = next != nullptr && !why.empty();
-    if (next != nullptr && why.empty()) { // The first change of a cluster must name the members' directories.
+    auto why = too_old_for(st, *next);
+    auto needs_upgrade = !why.empty();
+    if (!needs_upgrade) { // The first change of a cluster must name the members' directories.
       next->origin = next->origin == 0 ? st.env->origin : next->origin;
       protocol::learn_directories(next->members, known_directories(st));
       why = not_proposable(*next, !st.agreed->may_vote());
     }
     // A node serves clients before it knows its peers' directories and versions, so these errors may be temporary.
-    auto may_pass =
-        needs_upgrade ? next->uses_eviction() && st.peers.size() + 1 < st.ring().members.size() : next != nullptr;
+    auto may_pass = !needs_upgrade || (next->uses_eviction() && st.peers.size() + 1 < st.ring().members.size());
     if (!why.empty() && may_pass && st.now() <= order.until)
       return st.user_orders.retry_after_pause(std::move(order), st.now());
     if (!why.empty()) {
       auto refusal = error_json(why);
-      if (next == nullptr && std::get<protocol::refused>(result).is_outdated)
-        refusal["outdated"] = true;
       if (needs_upgrade)
         refusal["needs_upgrade"] = true;
       order.answer(json_text(refusal));

@@ -20,7 +20,7 @@ std::vector<protocol::user_change> changed_settings(const settings_draft& draft,
 user_update while_allowed(const call& c, user_update update) {
   if (c.client.user() == nullptr) // The Sentinel port may need no login.
     return update;
-  auto words = std::vector<std::string>(c.args.begin(), c.args.begin() + std::min<ptrdiff_t>(c.args.size(), 2));
+  auto words = std::vector<std::string>(c.args.begin(), c.args.begin() + (c.args.size() > 1 ? 2 : 1));
   update.prepare = [&env = c.env, &spec = c.spec, &bucket = c.client.bucket(), words = std::move(words),
                     who = c.client.user(), prepare = std::move(update.prepare)]() -> users_wanted {
     auto wanted = prepare();

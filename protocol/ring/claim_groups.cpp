@@ -134,6 +134,9 @@ std::vector<claim_bounds> group_quotas(const std::vector<member>& members, const
       weights.back() += m.weight;
     total += weights.back();
   }
+  assert(groups.empty() || total > 0); // Some group has a member, and every member has a weight.
+  if (total == 0)
+    return {};
   std::vector<claim_bounds> result;
   result.reserve(weights.size());
   for (auto w : weights)
