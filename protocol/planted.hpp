@@ -218,7 +218,8 @@ namespace crema::protocol {
   BUG(removal_not_copied) \
   BUG(put_back_not_moved) \
   BUG(old_batch_applied) \
-  BUG(cold_write_overtaken) \
+  BUG(cold_write_forgotten) \
+  BUG(large_batch_forgotten) \
   BUG(cold_read_dropped) \
   BUG(slow_counts_as_present) \
   BUG(renamed_tree_stays)

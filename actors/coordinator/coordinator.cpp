@@ -246,7 +246,7 @@ struct coordinator_state : request_port, listing_port {
     want_flush();
   }
   void start_postponed() {
-    if (postponed)
+    if (postponed && !protocol::planted(protocol::bug::large_batch_forgotten))
       start(*postponed);
     postponed.reset();
   }

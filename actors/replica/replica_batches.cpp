@@ -1,7 +1,6 @@
 // Which operations of a batch a replica handles at once, and which wait: for a ring, the store, or another thread.
 #include "actors/replica/replica_state.hpp"
 #include "protocol/data/vnode_clocks.hpp"
-#include "protocol/planted.hpp"
 
 #include <fmt/format.h>
 
@@ -145,8 +144,7 @@ void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batc
     return wait_for_ring(self, from, std::move(batch));
   if (self->is_on_lane() && any_of(batch.ops, [&st](const auto& op) { return st.work->may_take_long(op); }))
     return st.jobs.run<needs::off_lane>(taking_again(self, from, std::move(batch)));
-  auto overtakes = protocol::planted(protocol::bug::cold_write_overtaken) && self->is_away();
-  if (!take(self, from, batch, overtakes || !st.jobs.has_waiting_writes()))
+  if (!take(self, from, batch, !st.jobs.has_waiting_writes()))
     st.jobs.wait_for_store([self, from, rest = std::move(batch)]() mutable { return take(self, from, rest, true); });
   leave_lane_if_cold(self);
   want_flush(self);

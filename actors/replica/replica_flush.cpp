@@ -2,6 +2,7 @@
 #include "actors/errors.hpp"
 #include "actors/loop/links_loop.hpp"
 #include "actors/replica/replica_state.hpp"
+#include "protocol/planted.hpp"
 
 #include <algorithm>
 
@@ -128,7 +129,8 @@ void leave_lane_if_cold(replica_self self) {
   if (!st.work->take_cold_work())
     return;
   self->leave_lane_for(st.away_for);
-  st.jobs.retry_writes_off_lane();
+  if (!protocol::planted(protocol::bug::cold_write_forgotten))
+    st.jobs.retry_writes_off_lane();
 }
 
 void on_reminder(replica_self self) {
