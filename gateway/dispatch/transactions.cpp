@@ -218,6 +218,9 @@ result<void> run_multi(call& c) {
 
 void keep_for_recheck(const call& c) {
   constexpr size_t kept_bytes_max = size_t{16} << 10;
+  if (c.spec.has(flag::names_channels |
+                 flag::names_patterns)) // A subscription is checked when it runs, and fails alone.
+    return;
   if (c.spec.has(flag::runs_script) || c.explained || c.text.size() > kept_bytes_max)
     c.client.multi.has_unkept = true;
   else
