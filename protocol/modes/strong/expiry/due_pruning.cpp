@@ -38,7 +38,7 @@ bool wants_pruning(const replica_parts& replica) {
   const auto& counts = replica.copy.counts();
   if (!counts || replica.copy.has_flush_mark())
     return false;
-  auto needed = std::min(counts->keys, counts->expiring + queue.of_fields);
+  auto needed = std::min(counts->keys, counts->expiring + queue.of_fields) + queue.uncounted;
   return queue.prunes_from || queue.entries >= 3 * needed + steps_min * replica.step_records();
 }
 
@@ -49,7 +49,8 @@ void prune_due_entries(replica_parts& replica, uint64_t now_ms, size_t entries_m
   if (!queue.prunes_from) {
     queue.prunes_from = std::max(queue.first, {now_ms + 1, {}});
     queue.counts_from.reset();
-    queue.entries = queue.of_fields = 0;
+    queue.entries = queue.of_fields = queue.uncounted = 0;
+    queue.has_pruned = false;
   }
   size_t bytes = 0;
   for (const auto& [due_ms, key] : take_due_entries(replica.store, queue.prunes_from, entries_max)) {
@@ -65,8 +66,13 @@ void prune_due_entries(replica_parts& replica, uint64_t now_ms, size_t entries_m
       queue.of_fields += stored->expires_at == 0 ? 1 : 0;
     } else {
       replica.store.remove_due(due_ms, key);
+      queue.has_pruned = true;
     }
   }
+  if (queue.prunes_from || queue.has_pruned)
+    return;
+  queue.uncounted = wants_pruning(replica) ? queue.entries : 0;
+  assert(!wants_pruning(replica));
 }
 
 std::vector<log_store::due_key> due_entries_from(log_store& store, const log_store::due_key& first, size_t count) {

@@ -2,7 +2,8 @@
 // replica drops such entries in a pass over its queue, once they may be two thirds of it. Entries that are due already
 // are left to the sweep.
 //
-// Invariant: the queue keeps the entry of each stored key's next deadline.
+// Invariants: the queue keeps the entry of each stored key's next deadline. A pass that removes nothing is not followed
+// by another at once.
 #pragma once
 
 #include "protocol/modes/strong/replica_parts.hpp"

@@ -14,6 +14,8 @@ struct due_queue {
   uint64_t entries = 0;
   uint64_t of_fields = 0; ///< The entries that the last pass of due_pruning.hpp kept for keys without a deadline.
   std::optional<log_store::due_key> prunes_from{}; ///< Set during such a pass.
+  bool has_pruned = false;                         ///< That pass has removed an entry.
+  uint64_t uncounted = 0; ///< The entries that it had to keep although the counts of keys do not explain them.
   /// Set until `entries` includes those from before the start.
   std::optional<log_store::due_key> counts_from{std::in_place};
 
