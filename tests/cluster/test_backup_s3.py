@@ -59,8 +59,8 @@ class Refusals(TargetCase):
                 self.assertIn(reason, self.tool(command, place, code=1), place)
         for variables, reason in [({"AWS_SECRET_ACCESS_KEY": None}, "no credentials"), ({"AWS_PROFILE": "other"}, "AWS_PROFILE"),
                                   ({"AWS_ENDPOINT_URL": "127.0.0.1:9"}, "endpoint"), ({"AWS_REGION": "a:b"}, "region"),
-                                  ({"AWS_SESSION_TOKEN": "a\nb: c"}, "several lines"), ({"AWS_SESSION_TOKEN": "a\x01b"}, "control character"),
-                                  ({"AWS_MAX_ATTEMPTS": "x"}, "AWS_MAX_ATTEMPTS"),
+                                  ({"AWS_SESSION_TOKEN": "a\nb: c"}, "several lines"), ({"AWS_MAX_ATTEMPTS": "x"}, "AWS_MAX_ATTEMPTS"),
+                                  ({"AWS_SESSION_TOKEN": "a\x01b"}, "control character"),
                                   ({"AWS_MAX_ATTEMPTS": 2}, "failed 2 times")]:
             self.assertIn(reason, self.tool("backup", URL, code=1, **variables), variables)
         self.assertEqual(list(self.home.iterdir()), [])
