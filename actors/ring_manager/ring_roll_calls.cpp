@@ -2,8 +2,6 @@
 #include "actors/ring_manager/ring_manager_state.hpp"
 #include "config/json_text.hpp"
 
-#include <algorithm>
-
 namespace crema {
 
 namespace {
@@ -132,12 +130,9 @@ void note_epoch_of_older_peer(ring_manager_state& st, node_id peer, uint64_t epo
 }
 
 void advance_roll_calls(ring_manager_state& st) {
-  auto& callers = st.roll_call.callers;
-  for (auto x = callers.begin(); x != callers.end();)
-    x = report_to(st, x->second) ? callers.erase(x) : std::next(x);
+  erase_if(st.roll_call.callers, [&st](auto& x) { return report_to(st, x.second); });
   auto& waits = st.roll_call.waits;
-  waits.erase(std::remove_if(waits.begin(), waits.end(), [&st](const auto& x) { return answer_if_done(st, x); }),
-              waits.end());
+  erase_if(waits, [&st](const auto& x) { return answer_if_done(st, x); });
   if (!waits.empty() && st.now() >= st.roll_call.called + call_again)
     call_peers(st);
 }

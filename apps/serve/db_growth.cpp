@@ -6,13 +6,11 @@
 #include "config/topology_changes.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
-#include <algorithm>
-
 namespace crema::cli::serving {
 
 bool db_growth::advance(const protocol::ring& ring, client_backend& node, spdlog::logger& log) {
-  constexpr std::chrono::seconds patience{
-      5}; // Clients wait meanwhile, and so does an operator who has to force an epoch.
+  // Clients wait meanwhile, and so does an operator who has to force an epoch.
+  constexpr std::chrono::seconds patience{5};
   if (has_given_up_ || protocol::count_of_dbs(ring.settings) >= wanted_)
     return true;
   if (outcome_.valid()) {
@@ -46,8 +44,7 @@ topology_order db_growth::next_order(const protocol::ring& ring) {
   auto changes = nlohmann::json::array();
   for (auto db = protocol::count_of_dbs(ring.settings); db < wanted_; ++db) {
     auto is_there = [db](const protocol::bucket& b) { return b.db == db || b.name == protocol::name_of_db(db); };
-    if (changes.size() < config::topology_changes_max &&
-        std::none_of(ring.buckets.begin(), ring.buckets.end(), is_there))
+    if (changes.size() < config::topology_changes_max && none_of(ring.buckets, is_there))
       changes.push_back({{"create-bucket", db_of_redis(db, sharded_)}});
   }
   if (changes.empty()) {

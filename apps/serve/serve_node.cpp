@@ -79,7 +79,7 @@ void note_join(const config::address& join, serve_record& record) {
 /// True if nodes with the file `kept` would refuse a node with the file `given`.
 bool is_new_secret(const std::string& given, const std::string& kept) {
   auto now = config::peer_secret::parse(given), before = config::peer_secret::parse(kept);
-  return now && before && std::count(before->secrets.begin(), before->secrets.end(), now->secrets.front()) == 0;
+  return now && before && !contains(before->secrets, now->secrets.front());
 }
 
 /// A password in the environment or in a flag often comes from a file. If an older release has stored it with that

@@ -1,8 +1,7 @@
 #include "gateway/acl/user_table.hpp"
 
+#include "base/containers.hpp"
 #include "gateway/acl/passwords.hpp"
-
-#include <algorithm>
 
 namespace crema::gateway::acl {
 
@@ -10,11 +9,10 @@ namespace {
 
 /// True if `now` accepts every login that `before` did. Passwords are salted, so one that was set again differs.
 bool keeps_logins(const user& before, const user& now) {
-  auto is_kept = [&now](const std::string& x) { return std::count(now.passwords.begin(), now.passwords.end(), x) > 0; };
+  auto is_kept = [&now](const std::string& x) { return contains(now.passwords, x); };
   if (before.enabled && !now.enabled)
     return false;
-  return now.needs_no_password ||
-         (!before.needs_no_password && std::all_of(before.passwords.begin(), before.passwords.end(), is_kept));
+  return now.needs_no_password || (!before.needs_no_password && all_of(before.passwords, is_kept));
 }
 
 } // namespace

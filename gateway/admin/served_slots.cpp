@@ -19,7 +19,7 @@ std::vector<bool> nodes_for_clients(const environment& env, const cluster_view& 
     up.push_back(names.empty() || names.count(node.name) > 0);
     serving.push_back(up.back() && condition->shunned.count(node.id) == 0);
   }
-  return std::find(serving.begin(), serving.end(), true) != serving.end() ? serving : up;
+  return contains(serving, true) ? serving : up;
 }
 
 /// The possible masters of each partition of the default bucket, whose keys these clients use, as places in the view.
@@ -44,7 +44,7 @@ protocol::ring_table master_candidates(const served_slots& all) {
 } // namespace
 
 bool served_slots::serves(size_t node) const {
-  return std::any_of(ranges.begin(), ranges.end(), [node](const slot_range& x) { return x.node == node; });
+  return any_of(ranges, [node](const slot_range& x) { return x.node == node; });
 }
 
 const cluster_view::node* served_slots::master_of(uint32_t slot) const {

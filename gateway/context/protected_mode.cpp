@@ -22,8 +22,7 @@ address unmapped(const address& x) {
 /// The loopback address of a server that listens on all addresses of a family. Empty for other servers.
 std::string loopback_of(const endpoint& server) {
   auto hosts = split(server.host);
-  auto has = [&hosts](std::string_view host) { return std::count(hosts.begin(), hosts.end(), host) > 0; };
-  return has("0.0.0.0") ? "127.0.0.1" : has("::") ? "::1" : "";
+  return contains(hosts, "0.0.0.0") ? "127.0.0.1" : contains(hosts, "::") ? "::1" : "";
 }
 
 bool has_anonymous_user(const acl::stored_users& users) {
