@@ -25,7 +25,7 @@ public:
 
   struct keys {
     std::vector<std::string> secrets; ///< Not empty.
-    std::vector<std::string> former;  ///< Those that are not among the secrets.
+    std::vector<std::string> former;  ///< The former keys that differ from every secret.
   };
 
   struct opened {

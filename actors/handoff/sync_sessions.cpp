@@ -13,7 +13,7 @@ struct sync_session {
   node_id from{};
   uint64_t requests = 0; // Numbers the requests. An answer to an earlier one is ignored.
   bool waiting = false;  // `from` has not answered the last request yet.
-  bool stuck = false;    // That answer is overdue (sync_context::page_timeout).
+  bool stuck = false;    // The answer to the last request is overdue (sync_context::page_timeout).
   protocol::page_demand demand;
   size_t asked_bytes = 0;
   std::optional<protocol::copy_window::page> in_flight;

@@ -94,7 +94,7 @@ private:
   std::set<vnode_id> refilling_;
   std::set<vnode_id> resting_;              // These had a session in this round.
   std::map<node_id, size_t> refilled_from_; // Finished refills that are not logged yet, by source.
-  bool has_repaired_ = false;               // Those refills have copied keys outside a topology change.
+  bool has_repaired_ = false;               // A refill in refilled_from_ has copied keys outside a topology change.
   uint64_t refills_seen_ = 0;               // refills_done_ at the last tick.
   uint64_t catch_ups_ = 0, refills_ = 0, refills_done_ = 0, sessions_failed_ = 0;
   uint64_t bytes_caught_up_ = 0, bytes_handed_over_ = 0, bytes_refilled_ = 0;

@@ -27,7 +27,7 @@ private:
   const bool sharded_;
   std::future<std::string> outcome_; // The answer to the last order, as JSON.
   std::string plan_;                 // The id of a plan that waits for its commit.
-  std::string error_;                // Of the last order.
+  std::string error_;                // The error of the last order.
   uint64_t awaited_epoch_ = 0;       // The ring that has the last change.
   clock::time_point retry_at_{};
   std::optional<clock::time_point> give_up_at_;

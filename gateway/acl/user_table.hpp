@@ -51,7 +51,7 @@ private:
 
   stored_users stored_;
   std::shared_ptr<const disabled_commands> disabled_;
-  uint64_t generation_ = 0; // Of the users that are new in this table.
+  uint64_t generation_ = 0; // The generation that new users of this table get.
   std::map<std::string, user_ptr, std::less<>> by_name_;
   user_ptr recovery_;
 };

@@ -15,7 +15,7 @@ struct slot_range {
   size_t node; ///< Its place in the view.
 };
 
-/// Who serves which slots, by one view: the next one may have other nodes.
+/// The masters of all slots in one view. The next view may have other nodes.
 struct served_slots {
   const cluster_view& view;
   /// By the places of nodes in the view. A drained or unfit node counts as down, unless no other node is up.

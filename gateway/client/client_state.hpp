@@ -35,8 +35,8 @@ public:
   bool token_due = false;     ///< The client has brought a session and will ask for its token.
   bool in_dump_guard = false; ///< See dispatch/dump_guard.hpp.
   bool ignores_limit = false; ///< Set by CLIENT NO-LIMIT.
-  bool rights_have_changed =
-      false; ///< Set by follow_view(), and cleared when the connection's waits have been reviewed.
+  /// Set by follow_view(), and cleared when the connection's waits have been reviewed.
+  bool rights_have_changed = false;
   std::shared_ptr<const std::vector<std::string>> read_from; ///< Set by KV.READFROM.
 
   /// Adopts changed buckets and users. Fails, with the error for the client, if the connection has to be closed.

@@ -31,7 +31,7 @@ struct transaction {
   std::vector<protocol::strong::watched_key> watched;
   size_t bytes = 0; ///< Of all that is queued and watched.
 
-  // What EXEC needs to check the commands again, if the user's rights have changed since they were queued.
+  // EXEC checks the commands again if the user's rights have changed since they were queued.
   bool rights_have_changed = false;
   std::string sent;        ///< The commands as the client sent them.
   bool has_unkept = false; ///< `sent` lacks a command that is large, or a script, which carries the former rights.

@@ -141,7 +141,7 @@ private:
   shared_settings settings_;
   std::shared_ptr<const acl::user_table> users_;
   std::atomic<uint64_t> users_version_{0};
-  uint64_t epoch_ = 0; ///< Of the last set_view().
+  uint64_t epoch_ = 0; ///< The epoch of the newest view.
 };
 
 } // namespace crema::gateway::resp
