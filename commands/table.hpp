@@ -35,7 +35,7 @@ struct listing_options {
   // The options of SCAN.
   uint64_t cursor = 0;
   size_t count = 10;
-  std::optional<std::string_view> type{}, group{};
+  std::optional<std::string_view> type{}, group{}, r{}, pr{};
   bool reachable = false;
 };
 

@@ -237,6 +237,9 @@ struct key_query {
   uint32_t bytes_max = 0; ///< The approximate size of the keys. 0: a full page.
   uint64_t seed = 0;      ///< For a sample; not 0.
   std::string snapshot{}; ///< Not empty: this one is listed. The page fails with errc::behind if it has ended.
+  /// The quorums in an eventual or causal bucket, as in client_request. `remove` needs at least the bucket's R owners.
+  protocol::quorum_level read{}, read_owners{}, write{}, write_owners{};
+  bool names_hidden = false; ///< The replicas name deleted and expired keys too, which a session then reads.
 };
 struct key_page {
   errc status = errc::ok;

@@ -91,6 +91,7 @@ namespace crema::protocol {
   BUG(settled_by_two) \
   BUG(crash_forgotten) \
   BUG(listed_by_one) \
+  BUG(listing_ignores_pr) \
   BUG(write_reads_one) \
   BUG(removal_names_cells) \
   BUG(removal_takes_key) \

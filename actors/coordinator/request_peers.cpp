@@ -107,7 +107,7 @@ std::vector<node_id> request_peers::owners_of(partition_id partition, protocol::
   return nodes;
 }
 
-const std::vector<node_id>& request_peers::preference_list(partition_id partition, protocol::copies n) {
+const std::vector<node_id>& request_peers::preference_list(partition_id partition, protocol::copies n) const {
   auto own_rows = n.of && ring_->keeps_rows_of(*n.of) ? n.of : std::nullopt; // Other buckets share their lists.
   auto [found, fresh] = preference_lists_.try_emplace({n.now, n.beside, partition, own_rows});
   if (fresh) {

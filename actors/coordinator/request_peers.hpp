@@ -89,7 +89,7 @@ public:
   /// relayed ones last.
   std::vector<node_id> owners_of(partition_id partition, protocol::copies n) const;
   /// `n` owners in the order of the ring, then the fallbacks of this zone, then the others.
-  const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n);
+  const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n) const;
   bool may_be_read_from_former(partition_id partition, const protocol::bucket& bucket) const;
 
   /// `node` owes an answer to so many bytes. @param requests 1, if it owed none to the same request.
@@ -116,7 +116,7 @@ private:
   protocol::awaited_members awaited_;
   protocol::peer_distances distances_;
   // As needed.
-  std::map<std::tuple<uint32_t, uint32_t, partition_id, std::optional<bucket_id>>, std::vector<node_id>>
+  mutable std::map<std::tuple<uint32_t, uint32_t, partition_id, std::optional<bucket_id>>, std::vector<node_id>>
       preference_lists_;
   std::set<std::pair<vnode_id, node_id>> incomplete_;
 };
