@@ -44,6 +44,10 @@ void read_word(object_reader& reader, const std::string& name, T& target, const 
 
 void read_setting(object_reader& reader, const std::string& name, bool& x) { reader.boolean(name, x); }
 
+void read_setting(object_reader& reader, const std::string& name, uint32_t& owners) {
+  reader.integer(name, owners, 0, protocol::copies_max, "a number of owners");
+}
+
 void read_setting(object_reader& reader, const std::string& name, durability& x) {
   read_word(reader, name, x, {durability::interval, durability::fsync});
 }
@@ -119,7 +123,7 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   read_quorum_field(reader, "r", x.r, x.local_r);
   read_quorum_field(reader, "w", x.w, x.local_w);
   x.min_in_sync = copies_in(reader, "min_in_sync");
-  read_rows(reader, scope::basic, x);
+  read_rows(reader, scope::basic | scope::owner_quorums, x);
   read_rows(reader, scope::evicting, x);
   read_rows(reader, scope::sharded, x);
   x.n_per_zone = copies_in(reader, "n_per_zone");
@@ -194,7 +198,7 @@ nlohmann::ordered_json settings_in_shown(const nlohmann::json& bucket, unsigned 
 }
 
 std::string optional_settings_in_words() {
-  auto names = setting_names(scope::optional);
+  auto names = setting_names(scope::only_strong);
   auto last = names.back();
   names.pop_back();
   return joined(names) + " and " + last;
@@ -227,7 +231,7 @@ void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& c
   for (const auto& name : setting_names(scope::sharded))
     if ((!protocol::has_primaries(mode) || in_one_partition) && reader.has(name))
       reader.report(name, protocol::only_sharded_buckets_order, "the other fields");
-  for (const auto& name : setting_names(scope::leaderless, {"conflict", "r", "w"}))
+  for (const auto& name : setting_names(scope::leaderless | scope::owner_quorums, {"conflict", "r", "w"}))
     if (protocol::has_primaries(mode) && reader.any(name) != nullptr)
       reader.report(name, "has no meaning in a strong bucket: every in-sync replica takes part",
                     joined(setting_names(scope::every, {"n", "min_in_sync"})) + ", transactions, n_per_zone, " +

@@ -191,8 +191,8 @@ ordered_json configured_bucket(const json& told) {
         least != 0 && least != protocol::usual_min_in_sync(copies_of(numbers)))
       bucket["min_in_sync"] = least;
     bucket["transactions"] = text_in(told, "transactions");
-    bucket.update(settings_in_shown(told, protocol::scope::every | protocol::scope::optional));
-    for (const auto& name : protocol::setting_names(protocol::scope::optional))
+    bucket.update(settings_in_shown(told, protocol::scope::every | protocol::scope::only_strong));
+    for (const auto& name : protocol::setting_names(protocol::scope::only_strong))
       if (!told.contains(name))
         bucket.erase(name);
     return bucket;
@@ -206,6 +206,9 @@ ordered_json configured_bucket(const json& told) {
       bucket[field] = number_in(numbers, field);
   bucket["conflict"] = text_in(told, "conflict");
   bucket.update(settings_in_shown(told, protocol::scope::basic));
+  for (const auto& name : protocol::setting_names(protocol::scope::owner_quorums))
+    if (told.contains(name))
+      bucket[name] = number_in(told, name.c_str());
   return bucket;
 }
 

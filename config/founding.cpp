@@ -125,6 +125,7 @@ std::vector<bucket_config> founding_buckets(const std::vector<bucket_config>& fi
         bucket.r = bucket.w = protocol::usual_quorum(was.mode, was.n);
         bucket.zones = {};
         bucket.min_in_sync = std::min(bucket.min_in_sync, was.n);
+        bucket.fit_owner_quorums();
       }
       bucket.id = was.id;
       bucket.db = was.db;

@@ -104,6 +104,12 @@ bucket_config parse_bucket(const json& value, size_t index, const std::vector<pr
   bucket.sloppy = !bucket.has_sessions();
   bucket.durability = bucket.has_primaries() ? durability::fsync : durability::interval;
   protocol::assign_settings(bucket, settings);
+  for (auto [name, of_owners, all] : {std::tuple{"r", bucket.pr, bucket.r}, std::tuple{"w", bucket.pw, bucket.w}})
+    if (members.size() != 1 && !bucket.has_primaries() && all != 0 && of_owners > all)
+      reader.report(std::string{"p"} + name,
+                    std::to_string(of_owners) + " is more than " + name + ", " + std::to_string(all),
+                    "0 to " + std::to_string(all) + ", or a larger " + name);
+  bucket.fit_owner_quorums();
   reader.report_unknown();
   return bucket;
 }

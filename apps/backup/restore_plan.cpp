@@ -77,6 +77,24 @@ std::vector<std::string> fit_copies_per_zone(json& settings, const std::vector<p
   return notes;
 }
 
+/// Lowers pr and pw to the r and w that the bucket gets in this cluster.
+void fit_owner_quorums(json& settings, const std::vector<protocol::member>& members, std::vector<std::string>& notes) {
+  protocol::bucket b;
+  b.mode = protocol::mode_named(text_in(settings, "mode")).value_or(protocol::bucket_mode{});
+  b.n = config::copies_of(settings);
+  b.r = b.w = protocol::usual_quorum(b.mode, b.n);
+  b.zones = {static_cast<uint32_t>(number_in(settings, "n_per_zone")), text_in(settings, "r") == "local",
+             text_in(settings, "w") == "local"};
+  protocol::derive_zone_numbers(b, members);
+  for (auto [field, of_all, derived] : {std::tuple{"pr", "r", b.r}, std::tuple{"pw", "w", b.w}}) {
+    auto most = number_in(settings, of_all) != 0 ? number_in(settings, of_all) : derived;
+    if (number_in(settings, field) > most) {
+      settings[field] = most;
+      notes.push_back(fmt::format("{} = {}, like {}", field, most, of_all));
+    }
+  }
+}
+
 /// "n is 1 and was 3"
 std::string differences(const json& saved, const json& now) {
   std::string text;
@@ -186,6 +204,7 @@ private:
       notes = fit_copies_per_zone(settings, members_, nodes_);
     else if (auto note = fit_copies(settings, point_.nodes, nodes_, has_groups_); !note.empty())
       notes.push_back(std::move(note));
+    fit_owner_quorums(settings, members_, notes);
     if (auto zone = text_in(settings, "primary_zone"); !zone.empty() && !protocol::has_zone(members_, zone)) {
       settings.erase("primary_zone");
       notes.push_back("no primary_zone, as the cluster has no zone " + config::quoted(zone));

@@ -55,6 +55,8 @@ std::string format_buckets(const nlohmann::json& topology) {
   for (const auto& b : list_in(topology, "buckets")) {
     if (auto copies = number_in(config::quorums_to_be(b), "n_per_zone"); copies > 0)
       text += fmt::format("{}: n_per_zone {}\n", harmless(text_in(b, "name")), copies);
+    if (b.contains("pr") || b.contains("pw"))
+      text += fmt::format("{}: pr {}, pw {}\n", harmless(text_in(b, "name")), number_in(b, "pr"), number_in(b, "pw"));
     if (auto zone = text_in(b, "primary_zone"); !zone.empty())
       text += fmt::format("{}: primary_zone {}\n", harmless(text_in(b, "name")), harmless(zone));
     if (auto bytes = number_in(b, "maxmemory"); bytes > 0)
@@ -165,7 +167,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_flag("--wait", options->wait, "With shard: show the progress until the job has ended");
   command->footer(
       "Fields, as in the configuration file: " +
-      joined(protocol::setting_names(protocol::scope::basic, {"n", "r", "w"})) +
+      joined(protocol::setting_names(protocol::scope::basic, {"n", "r", "w", "pr", "pw"})) +
       ". create also takes db, conflict\nand mode (eventual, causal or strong). Strong buckets take " +
       joined(protocol::setting_names(protocol::scope::every, {"n", "min_in_sync"})) + ", transactions,\n" +
       config::optional_settings_in_words() +

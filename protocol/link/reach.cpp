@@ -55,13 +55,13 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
                       std::optional<node_id> from) {
   if (bucket.has_primaries())
     return count_served(ring, strong_vnodes(ring, bucket), up) > 0;
-  auto enough = std::min(bucket.r, bucket.w);
-  if (bucket.sloppy && up.size() >= enough) // Others stand in for owners.
-    return true;
   for (uint32_t p = 0; p < ring.partitions(); ++p) {
     auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
     auto zone = reach_in_zone(ring, bucket, owners, up, from);
-    if (auto live = count_up(owners, up); (live >= bucket.r && zone.reads) || (live >= bucket.w && zone.writes))
+    auto is_met = [&, live = count_up(owners, up)](uint32_t all, uint32_t of_owners) {
+      return up.size() >= all && live >= bucket.owners_needed(all, of_owners);
+    };
+    if ((is_met(bucket.r, bucket.pr) && zone.reads) || (is_met(bucket.w, bucket.pw) && zone.writes))
       return true;
   }
   return false;
@@ -75,11 +75,12 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
   auto needed = std::max(bucket.r, bucket.w);
   if (up.size() < needed)
     return false;
+  auto owners_needed = std::max(bucket.owners_needed(needed, std::max(bucket.pr, bucket.pw)), 1U);
   uint32_t served = 0;
   for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p) {
     auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
     auto zone = reach_in_zone(ring, bucket, owners, up, from);
-    served += count_up(owners, up) >= (bucket.sloppy ? 1 : needed) && zone.reads && zone.writes ? 1 : 0;
+    served += count_up(owners, up) >= owners_needed && zone.reads && zone.writes ? 1 : 0;
   }
   return 2 * served > ring.partitions();
 }

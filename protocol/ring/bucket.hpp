@@ -102,6 +102,7 @@ struct bucket {
   bool ordered_pipelines = false;
   zone_rules zones{};
   std::string primary_zone{}; ///< Strong: the zone of the primaries, where possible. Empty: that of the clients.
+  uint32_t pr = 0, pw = 0;    ///< Leaderless: how many of the r or w answers must come from owners, not fallbacks.
 
   bucket_stage stage = bucket_stage::serving;
   /// The bucket in one partition that this one replaces. Requests and push-backs may still name it.
@@ -115,7 +116,10 @@ struct bucket {
   /// True if it has n_per_zone in either of the ring's tables.
   bool counts_per_zone() const { return zones.n_per_zone != 0 || beside().zones.n_per_zone != 0; }
   bool has_zone_settings() const { return counts_per_zone() || !primary_zone.empty(); }
+  bool has_owner_quorums() const { return pr != 0 || pw != 0; }
   bool has_eviction_settings() const { return maxmemory != 0 || maxmemory_policy != eviction_policy::noeviction; }
+  /// The number of owners without which a quorum of `all` answers, with `of_owners` as its pr or pw, is not met.
+  uint32_t owners_needed(uint32_t all, uint32_t of_owners) const { return sloppy ? std::min(all, of_owners) : all; }
   uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
   /// The usual value is not stored: it then follows n, and older releases can read the ring.
   void set_min_in_sync(uint32_t x) { min_in_sync = x == usual_min_in_sync(n) ? 0 : x; }
@@ -139,6 +143,11 @@ struct bucket {
   }
   /// Sets n. r and w follow it if they have their usual values.
   void set_copies(uint32_t count);
+  /// Lowers pr and pw to r and w, after those were fitted to a smaller cluster.
+  void fit_owner_quorums() {
+    pr = std::min(pr, r);
+    pw = std::min(pw, w);
+  }
   /// While joint: the owners that stay have to meet the others as well (docs/internals/membership.md, rule R3). Either
   /// more owners may lack a write than the new numbers allow, or an earlier quorum may miss the majority of a zone.
   bool owners_must_meet() const;
@@ -146,10 +155,10 @@ struct bucket {
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
                     a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy,
-                    a.ordered_pipelines, a.zones, a.primary_zone, a.stage, a.predecessor, a.shards) ==
+                    a.ordered_pipelines, a.zones, a.primary_zone, a.stage, a.predecessor, a.shards, a.pr, a.pw) ==
            std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
                     b.other, b.created, b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy,
-                    b.ordered_pipelines, b.zones, b.primary_zone, b.stage, b.predecessor, b.shards);
+                    b.ordered_pipelines, b.zones, b.primary_zone, b.stage, b.predecessor, b.shards, b.pr, b.pw);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };

@@ -26,7 +26,18 @@ struct owner_set {
 };
 
 /// A number beyond the size of the set stands for all of it, because N may have shrunk since the client asked.
+/// The bucket's pr or pw applies if the request has none, but never exceeds the request's R or W.
 quorum_demand read_demand(const owner_set& owners, quorum_level r = {}, quorum_level pr = {});
 quorum_demand write_demand(const owner_set& owners, quorum_level w = {}, quorum_level pw = {});
+
+/// R and PR of a request.
+struct read_levels {
+  quorum_level r, pr;
+};
+
+/// The levels to which the read of a write falls back, so that the client needs no more nodes than it has chosen with
+/// `w` and `pw`. A level that the client gave for the read stays. @returns nothing if no level would change.
+std::optional<read_levels> read_levels_within_write(const owner_set& owners, read_levels read, quorum_level w,
+                                                    quorum_level pw);
 
 } // namespace crema::protocol

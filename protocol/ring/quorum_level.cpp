@@ -32,6 +32,15 @@ std::optional<quorum_level> quorum_level::parse(std::string_view text) {
   return quorum_level{kind::number, number};
 }
 
+std::optional<quorum_level> quorum_level::parse_for_owners(std::string_view text) {
+  return text == "0" ? quorum_level{kind::number, 0} : parse(text);
+}
+
+std::string quorum_level::text() const {
+  constexpr const char* words[] = {"default", "one", "quorum", "all", "", "local"}; // By kind.
+  return level == kind::number ? std::to_string(count) : words[static_cast<size_t>(level)];
+}
+
 std::optional<uint32_t> quorum_level::resolve(uint32_t n, uint32_t fallback) const {
   switch (level) {
   case kind::bucket_default:

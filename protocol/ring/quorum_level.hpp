@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace crema::protocol {
@@ -17,6 +18,10 @@ struct quorum_level {
   bool is_local() const { return level == kind::local; }
   /// Parses "one", "quorum", "all", "local" (any case) or a decimal number from 1 up.
   static std::optional<quorum_level> parse(std::string_view text);
+  /// The same for PR and PW, which can also be 0.
+  static std::optional<quorum_level> parse_for_owners(std::string_view text);
+  /// The reverse of parsing. The bucket's own setting is "default".
+  std::string text() const;
   /// The number of owners out of `n`; `fallback` is the bucket's own setting. Zones are left to quorum_demand.hpp.
   /// @returns nothing if a number larger than `n` was asked for.
   std::optional<uint32_t> resolve(uint32_t n, uint32_t fallback) const;

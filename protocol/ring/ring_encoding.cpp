@@ -70,6 +70,8 @@ void buckets_layout(Io& io, Buckets& buckets, uint8_t format) {
       if constexpr (Io::reads)
         b.predecessor = predecessor != 0 ? std::optional<bucket_id>{predecessor - 1} : std::nullopt;
     }
+    if (format >= ring_format::owner_quorums)
+      io(as_u8(b.pr), as_u8(b.pw));
   });
 }
 
@@ -157,7 +159,8 @@ bool are_valid_buckets(const ring& x, const std::vector<bucket>& buckets, bool a
                   b.durability <= durability::fsync && b.read_repair <= read_repair::foreground &&
                   b.maxmemory_policy <= eviction_policy::volatile_ttl && b.stage <= bucket_stage::retired &&
                   (b.stage == bucket_stage::serving) == are_serving && are_valid_quorums(b.present()) &&
-                  are_valid_quorums(b.beside()) && b.shards <= x.partitions() && (b.shards & (b.shards - 1)) == 0;
+                  are_valid_quorums(b.beside()) && std::max(b.pr, b.pw) <= copies_max && b.shards <= x.partitions() &&
+                  (b.shards & (b.shards - 1)) == 0;
          });
 }
 

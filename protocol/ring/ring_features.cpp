@@ -23,6 +23,8 @@ bool adds_crdt_bucket(const ring& before, const ring& after) {
                 [&before](const bucket& b) { return b.is_convergent() && before.find_bucket(b.id) == nullptr; });
 }
 
+constexpr uint16_t first_with_owner_quorums = 32;
+
 /// A refusal names the first row that applies.
 constexpr ring_feature ring_features[] = {
     {first_with_eviction, ring_format::plain, in_ring<&ring::uses_eviction>, nullptr, "eviction needs"},
@@ -32,6 +34,8 @@ constexpr ring_feature ring_features[] = {
     {first_with_sites, ring_format::sites, in_ring<&ring::uses_sites>, nullptr, "settings for zones need"},
     {first_with_sharding_jobs, ring_format::sharding, in_ring<&ring::uses_sharding_jobs>, nullptr, "sharding needs"},
     {first_with_partial_vacating, ring_format::kept, in_ring<&ring::uses_partial_vacating>},
+    {first_with_owner_quorums, ring_format::owner_quorums, in_a_bucket<&bucket::has_owner_quorums>, nullptr,
+     "pr and pw need"},
     {first_with_collections, ring_format::settings, [](const ring& x) { return !x.settings.empty(); }, nullptr,
      "functions and keyspace notifications need"},
     {first_with_modes, ring_format::users, [](const ring& x) { return !x.users.empty(); }, "users"},

@@ -19,9 +19,10 @@ enum id : uint8_t {
   pipelines,
   sites,
   sharding,
-  kept
+  kept,
+  owner_quorums
 };
-constexpr id newest = kept;
+constexpr id newest = owner_quorums;
 } // namespace ring_format
 
 struct ring_feature {

@@ -28,6 +28,7 @@ std::string to_words(const bucket_settings& x) {
   number("w", x.w);
   if (x.local_w.value_or(false))
     add("w local");
+  add_rows(scope::owner_quorums);
   add_rows(scope::strong);
   number("min_in_sync", x.min_in_sync);
   add_rows(scope::evicting);

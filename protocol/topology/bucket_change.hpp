@@ -21,6 +21,7 @@ struct bucket_settings {
   std::optional<uint32_t> n_per_zone{};      ///< A given n turns it off.
   std::optional<bool> local_r{}, local_w{};  ///< A given r or w turns it off.
   std::optional<std::string> primary_zone{}; ///< Empty: none.
+  std::optional<uint32_t> pr{}, pw{};
 };
 
 /// Defaults: n = 3, or as many as there are nodes; r and w a majority of n, or 1 in a causal bucket; the lowest free

@@ -54,6 +54,8 @@ std::string apply_bucket_settings(bucket& b, const bucket_settings& to, const st
     return std::string{only_strong_buckets_evict} + " (allowed: maxmemory and its policy in a strong bucket)";
   if (to.min_in_sync && !b.has_primaries())
     return std::string{"min_in_sync"} + needs_primaries;
+  if (auto name = name_of_given(to, scope::owner_quorums); !name.empty() && b.has_primaries())
+    return name + " has no meaning in a strong bucket: every in-sync replica takes part (allowed: min_in_sync)";
   if (b.sloppy && b.has_sessions())
     return "sloppy has no meaning in a causal bucket: one owner is enough there (allowed: false)";
   auto why = check_mode_and_zones(b, to, members);
@@ -72,6 +74,10 @@ std::string check_bucket_numbers(const bucket& b, const std::vector<member>& mem
     if (value < 1 || value > b.n)
       return std::string{name} + " = " + std::to_string(value) + " does not fit n = " + std::to_string(b.n) +
              " (allowed: 1 to " + std::to_string(b.n) + ")";
+  for (auto [name, of_owners, all] : {std::tuple{"r", b.pr, b.r}, std::tuple{"w", b.pw, b.w}})
+    if (of_owners > all)
+      return std::string{"p"} + name + " = " + std::to_string(of_owners) + " does not fit " + name + " = " +
+             std::to_string(all) + " (allowed: 0 to " + std::to_string(all) + ", or a larger " + name + ")";
   return {};
 }
 

@@ -12,9 +12,11 @@ inline const char* word_of(read_repair x) { return x == read_repair::foreground 
 /// The buckets that can have a setting. Bits, so that several can be selected.
 namespace scope {
 constexpr unsigned every = 1, leaderless = 2, strong = 4, sharded = 8;
-constexpr unsigned evicting = 16; ///< Strong buckets. These settings are printed together.
+constexpr unsigned evicting = 16;      ///< Strong buckets. These settings are printed together.
+constexpr unsigned owner_quorums = 32; ///< Leaderless buckets.
+constexpr unsigned only_strong = strong | sharded | evicting;
 /// Optional settings are printed only if they differ from their defaults.
-constexpr unsigned basic = every | leaderless, optional = strong | sharded | evicting, all = basic | optional;
+constexpr unsigned basic = every | leaderless, optional = only_strong | owner_quorums, all = basic | optional;
 } // namespace scope
 
 template <class T>
@@ -41,6 +43,10 @@ void for_each_setting(unsigned scopes, Visit visit) {
                               [](durability x) { return text{"durability "} + word_of(x); }});
   row(setting_row<read_repair>{"read_repair", scope::leaderless, &bucket::read_repair, &given::read_repair,
                                [](read_repair x) { return text{"read repair in the "} + word_of(x); }});
+  row(setting_row<uint32_t>{"pr", scope::owner_quorums, &bucket::pr, &given::pr,
+                            [](uint32_t x) { return "pr " + std::to_string(x); }});
+  row(setting_row<uint32_t>{"pw", scope::owner_quorums, &bucket::pw, &given::pw,
+                            [](uint32_t x) { return "pw " + std::to_string(x); }});
   row(setting_row<text>{"primary_zone", scope::strong, &bucket::primary_zone, &given::primary_zone,
                         [](text x) { return x.empty() ? "no primary_zone" : "primary_zone " + std::move(x); }});
   row(setting_row<bool>{"ordered_pipelines", scope::sharded, &bucket::ordered_pipelines, &given::ordered_pipelines,

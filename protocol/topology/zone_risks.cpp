@@ -86,9 +86,11 @@ private:
              : left < b.min_in_sync_of(owners) ? zone_harm::stops_writes
                                                : zone_harm::none;
     auto x = numbers_to_be(ring_, b); // By rule S4, any surviving zone has the r and w of a local quorum.
-    auto answering = b.sloppy ? survivors_.size() : left;
-    auto can_read = left > 0 && answering >= x.r;
-    if (answering < x.w)
+    auto is_met = [&](uint32_t all, uint32_t of_owners) {
+      return survivors_.size() >= all && left >= b.owners_needed(all, of_owners);
+    };
+    auto can_read = left > 0 && is_met(x.r, b.pr);
+    if (!is_met(x.w, b.pw))
       return can_read ? zone_harm::stops_writes : zone_harm::stops_both;
     if (!can_read)
       return zone_harm::stops_reads;
