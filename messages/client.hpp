@@ -61,9 +61,9 @@ struct client_request {
   std::string value;                       ///< put, run, amend. get in a crdt bucket: a convergent::selection.
   uint64_t ttl_ms = 0;                     ///< put: the value's time to live.
   protocol::expiry_ms expires_at = 0;      ///< put: an absolute expiry. Both 0: the value never expires.
-  protocol::quorum_level read;             ///< get, and the read of `read_first`.
+  protocol::quorum_level read;             ///< get, and the read of a write.
   protocol::quorum_level write;            ///< put, remove.
-  protocol::quorum_level read_owners;      ///< The owners within the quorum. By default fallbacks count too.
+  protocol::quorum_level read_owners;      ///< The owners within the quorum, as opposed to fallbacks.
   protocol::quorum_level write_owners;
   /// get. Not null: the names of the owners that must all answer, in place of a quorum and a session.
   std::shared_ptr<const std::vector<std::string>> read_from{};
@@ -72,10 +72,11 @@ struct client_request {
   /// put, remove: read a quorum first. In a siblings bucket the context of that read is used (plain SET and DEL); in
   /// every bucket the reply then says whether a value `existed`.
   bool read_first = false;
-  bool sizes_only = false; ///< get: return the sizes of the values without their bytes.
-  bool read_only = false;  ///< run: a backup may answer with a follower read.
-  bool crosses = false;    ///< run: its keys may be in several partitions, which rules out a follower read.
-  bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
+  bool precedes_write = false; ///< get: its command writes afterwards, so `write` bounds it like the read of a write.
+  bool sizes_only = false;     ///< get: return the sizes of the values without their bytes.
+  bool read_only = false;      ///< run: a backup may answer with a follower read.
+  bool crosses = false;        ///< run: its keys may be in several partitions, which rules out a follower read.
+  bool is_poll = false;        ///< run: a long poll, whose latency is no sign of load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;
   bool ignores_limit = false; ///< In a crdt bucket: the commands restore a key, which may be beyond the size limit.
@@ -97,6 +98,7 @@ struct client_request {
   std::vector<std::shared_ptr<const std::string>> scripts{};
 
   bool begins_with_read() const { return what == kind::get || what == kind::amend || what == kind::run || read_first; }
+  bool reads_for_write() const { return what == kind::get ? precedes_write : begins_with_read() && !read_only; }
   /// False for a write that reads first, which needs only the metadata of the values.
   bool reads_values() const { return (what == kind::get && !sizes_only) || what == kind::amend; }
 };

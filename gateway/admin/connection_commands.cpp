@@ -58,6 +58,7 @@ void run_reset(call& c) {
   c.client.info.resp3 = c.client.info.no_touch = c.client.ignores_limit = false;
   c.client.session.seen() = {};
   c.client.read_from.reset();
+  c.client.quorums.reset();
   c.client.log_out();
   c.client.select(c.env.view().default_bucket());
   c.reply.simple("RESET");

@@ -1,6 +1,7 @@
 // What a client has chosen or built up on its connection: user, bucket, transaction, session and subscriptions.
 #pragma once
 
+#include "gateway/client/quorum_choice.hpp"
 #include "gateway/client/replica_wait.hpp"
 #include "gateway/client/request_port.hpp"
 #include "gateway/client/transaction.hpp"
@@ -38,6 +39,7 @@ public:
   /// Set by follow_view(), and cleared when the connection's waits have been reviewed.
   bool rights_have_changed = false;
   std::shared_ptr<const std::vector<std::string>> read_from; ///< Set by KV.READFROM.
+  std::shared_ptr<const quorum_choice> quorums;              ///< Set by KV.QUORUM. Null: the buckets' own.
 
   /// Adopts changed buckets and users. Fails, with the error for the client, if the connection has to be closed.
   result<void> follow_view();

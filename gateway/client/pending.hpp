@@ -18,6 +18,7 @@ namespace crema::gateway::resp {
 
 class route;
 struct completion;
+struct quorum_choice;
 
 /// Takes a reply of the backend. @returns true if it has written the reply to the client, false if it awaits more.
 using completion_fn = std::function<bool(completion&)>;
@@ -39,6 +40,7 @@ struct pending_command {
   size_t bytes = 0;         ///< The length of the command, for the limit on bytes in flight.
   uint64_t hash = 0;        ///< The hash of the first key.
   std::vector<uint64_t> more_hashes{};
+  std::shared_ptr<const quorum_choice> quorums{}; ///< Those of the connection when the command arrived. Null: none.
   std::string text;
   std::unique_ptr<reply_steps> rest{}; ///< Follows `text`. Null unless the reply is longer than one step.
 

@@ -7,6 +7,7 @@
 // An eventual or causal bucket with "conflict": "crdt" has convergent_route.cpp on top of its mode's route.
 #pragma once
 
+#include "gateway/client/quorum_choice.hpp"
 #include "gateway/context/causal_session.hpp"
 #include "gateway/wire/command_table.hpp"
 
@@ -15,17 +16,18 @@
 
 namespace crema::gateway::resp {
 
-/// A read, write or removal of one key, in the same form for all modes.
+/// A read, write, removal or update of one key, in the same form for all modes.
 struct key_operation {
-  enum class kind : uint8_t { get, put, remove };
+  enum class kind : uint8_t { get, put, remove, update };
   kind what = kind::get;
   std::string key;
   std::string value;          ///< put
   uint64_t ttl_ms = 0;        ///< put; 0: for ever.
   bool metadata_only = false; ///< get: lengths and expiries are enough.
   bool with_members = false;  ///< get in a crdt bucket: a collection is read whole.
-  // How many nodes, and how many owners, must answer.
-  protocol::quorum_level read, write, read_owners, write_owners;
+  /// update: a data command on the key, such as EXPIRE or SADD. The result is its reply, for primary_reply().
+  commands::arguments command;
+  quorum_choice quorums;
   std::string if_match;   ///< put, remove: an entity tag, or "*": if there is a value. Empty: no condition.
   bool if_absent = false; ///< put: only if there is no value.
 };
@@ -75,11 +77,12 @@ public:
   /// Runs a data command that has keys, or queues it after MULTI.
   virtual result<void> run(call& c) const = 0;
 
-  /// Fails with errc::invalid_context if `if_match` is no entity tag of the key.
+  /// Fails with errc::invalid_context if `if_match` is no entity tag of the key. A refused update fails with the error
+  /// that its command gets over RESP.
   /// @pre The lengths are checked. Conditions need is_atomic(), except for an entity tag in a bucket with siblings.
   virtual result<client_request> request_for(const protocol::bucket& bucket, uint32_t partitions,
                                              const key_operation& what) const = 0;
-  /// @pre The request has succeeded.
+  /// @pre The request has succeeded, and is no update.
   virtual result<key_result> result_of(const protocol::bucket& bucket, uint32_t partitions, const key_operation& what,
                                        client_reply& reply) const = 0;
 

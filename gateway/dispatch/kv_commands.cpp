@@ -22,11 +22,15 @@ vnode_id vnode_of(const call& c) {
   return {c.client.bucket().id, protocol::partition_of(c.args[1], c.env.opts().partitions)};
 }
 
-result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const std::string& option,
+result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const quorum_choice::option& which,
                                            std::string_view text) {
-  auto level = protocol::quorum_level::parse(text);
+  auto option = to_upper(which.name);
+  auto level = which.parse(text);
   if (!level)
-    return fail("ERR " + option + " is one, quorum, all, local or a number from 1 up");
+    return fail("ERR " + option + " is one, quorum, all, local or a number from " + (which.counts_owners ? "0" : "1") +
+                " up");
+  if (bucket.has_primaries()) // KV.QUORUM then chooses for the buckets that are selected later.
+    return *level;
   if (level->is_local() && bucket.zones.n_per_zone == 0)
     return fail("ERR " + option + " local needs replicas in each zone: bucket '" + bucket.name + "' has no n_per_zone");
   if (auto most = std::min(bucket.n, protocol::copies_max); !level->resolve(most, 1))
@@ -38,10 +42,10 @@ result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const
 /// @param option in capitals.
 result<void> apply_option(const call& c, const std::string& option, std::string_view value, client_request& request) {
   auto is_get = request.what == client_request::kind::get;
-  if (option == (is_get ? "R" : "W")) {
-    CREMA_TRY((is_get ? request.read : request.write), parse_level(c.client.bucket(), option, value));
-  } else if (option == (is_get ? "PR" : "PW")) {
-    CREMA_TRY((is_get ? request.read_owners : request.write_owners), parse_level(c.client.bucket(), option, value));
+  if (const auto* which = quorum_choice::option_named(to_lower(option), !is_get)) {
+    quorum_choice own;
+    CREMA_TRY(own.*which->level, parse_level(c.client.bucket(), *which, value));
+    own.apply_to(request, c.client.bucket());
   } else if (is_get && option == "REPAIR") {
     if (!iequals(value, "foreground") && !iequals(value, "background"))
       return fail("ERR REPAIR is foreground or background");
@@ -95,23 +99,39 @@ void write_expiries(writer& out, const std::vector<client_value>& values, uint64
     out.integer(x.expires_at == 0 ? -1 : static_cast<int64_t>(x.expires_at - std::min(x.expires_at, from_ms)));
 }
 
+void write_times(writer& out, const std::vector<client_value>& values) {
+  out.array(values.size());
+  for (const auto& x : values)
+    out.integer(static_cast<int64_t>(to_micros(x.time)));
+}
+
 completion_fn reply_context(vnode_id where) {
   return on_success([where](completion& done) { done.out.bulk(protocol::encode_context(where, done.reply.context)); });
 }
 
 result<void> run_kv_get(call& c) {
-  auto with_ttl = c.args.size() > 2 && iequals(c.args[2], "ttl");
-  CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::get, with_ttl ? 3 : 2));
+  auto with_ttl = false, with_times = false;
+  size_t options_at = 2;
+  for (; options_at < c.args.size(); ++options_at) {
+    auto* flag = iequals(c.args[options_at], "ttl")     ? &with_ttl
+                 : iequals(c.args[options_at], "times") ? &with_times
+                                                        : nullptr;
+    if (flag == nullptr || std::exchange(*flag, true))
+      break;
+  }
+  CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::get, options_at));
   if (c.client.bucket().is_convergent())
     request.value = protocol::convergent::selection{{}, true}.encode();
-  c.requests.ask(c, std::move(request), on_success([where = vnode_of(c), with_ttl](completion& done) {
+  c.requests.ask(c, std::move(request), on_success([where = vnode_of(c), with_ttl, with_times](completion& done) {
                    if (holds_collection(done.reply))
                      return done.out.error(commands::wrong_type().value().text);
-                   done.out.array(with_ttl ? 3 : 2);
+                   done.out.array(2 + (with_ttl ? 1 : 0) + (with_times ? 1 : 0));
                    done.out.bulk(protocol::encode_context(where, done.reply.context));
                    write_values(done.out, done.reply.values);
                    if (with_ttl)
                      write_expiries(done.out, done.reply.values, done.client.env.cluster_ms());
+                   if (with_times)
+                     write_times(done.out, done.reply.values);
                  }));
   return {};
 }
@@ -212,6 +232,36 @@ result<void> run_kv_readfrom(call& c) {
   return {};
 }
 
+void write_quorums(writer& out, const quorum_choice& chosen) {
+  out.map(std::size(quorum_choice::options));
+  for (const auto& x : quorum_choice::options) {
+    out.bulk(x.name);
+    out.bulk((chosen.*x.level).text());
+  }
+}
+
+/// Commands in flight keep the quorums with which they began, so this command need not wait for them.
+result<void> run_kv_quorum(call& c) {
+  auto chosen = c.client.quorums ? *c.client.quorums : quorum_choice{};
+  if (c.args.size() == 1) {
+    write_quorums(c.reply, chosen);
+    return {};
+  }
+  auto resets = c.args.size() == 2 && iequals(c.args[1], "reset");
+  std::set<const quorum_choice::option*> given;
+  for (commands::argument_reader in{c.args, 1}; !resets && in.more();) {
+    const auto* which = quorum_choice::option_named(to_lower(in.next().substr(0, 16)), true);
+    if (which == nullptr || !in.more() || !given.insert(which).second)
+      return syntax_error();
+    auto text = in.next();
+    CREMA_TRY(chosen.*which->level,
+              iequals(text, "default") ? protocol::quorum_level{} : parse_level(c.client.bucket(), *which, text));
+  }
+  c.client.quorums = resets ? nullptr : std::make_shared<const quorum_choice>(chosen);
+  c.reply.ok();
+  return {};
+}
+
 result<void> run_kv_session(call& c) {
   auto resumes = iequals(c.args[1], "resume");
   auto exports = iequals(c.args[1], "token");
@@ -263,13 +313,13 @@ void add_kv_commands(command_table& table) {
   // clang-format off
   table.add("kv", "keyspace", {
     {"kv.del", -2, write | quorum_only | explainable, key(1, modify), run_kv_del, "0.1.0",
-     "Delete a key [CONTEXT c] [W n] [PW n]"},
+     "Delete a key [CONTEXT c] [W n] [PW n] [R n] [PR n]"},
     {"kv.explain", -2, readonly | explains | has_secrets, key(1, read_value), run_kv_explain, "0.1.0",
      "Show where a key is stored, or run a command and show which nodes took part"},
     {"kv.get", -2, readonly | quorum_only | explainable, key(1, read_value), run_kv_get, "0.1.0",
-     "Get the context and all siblings [TTL] [R n] [PR n] [REPAIR foreground|background]"},
+     "Get the context and all siblings [TTL] [TIMES] [R n] [PR n] [REPAIR foreground|background]"},
     {"kv.put", -3, write | quorum_only | explainable, key(1, modify), run_kv_put, "0.1.0",
-     "Put a value [CONTEXT c] [W n] [PW n] [PX ms|PXAT ms]"},
+     "Put a value [CONTEXT c] [W n] [PW n] [R n] [PR n] [PX ms|PXAT ms]"},
     {"kv.readfrom", -1, readonly | quorum_only | fast, {}, run_kv_readfrom, "0.6.0",
      "Make later reads ask exactly these owners, or a quorum again: [node ...]"},
     {"kv.scan", -2, readonly | quorum_only | barrier, {}, scan_all_owners, "0.6.0",
@@ -281,6 +331,8 @@ void add_kv_commands(command_table& table) {
      "Get a version string that changes on every write [VALUES]"},
   });
   table.add("kv", "connection", {
+    {"kv.quorum", -1, fast, {}, run_kv_quorum, "0.6.0",
+     "Choose or show the quorums of this connection: [R n] [W n] [PR n] [PW n] | RESET"},
     {"kv.session", -2, fast | barrier | ends_work, {}, run_kv_session, "0.2.0",
      "Export, import or reset the causal session: TOKEN | RESUME token | RESET"},
   });

@@ -196,10 +196,6 @@ public:
     request.value = what.value;
     request.ttl_ms = what.ttl_ms;
     request.sizes_only = what.metadata_only;
-    request.read = what.read;
-    request.write = what.write;
-    request.read_owners = what.read_owners;
-    request.write_owners = what.write_owners;
     if (what.if_match.empty())
       return request;
     std::string why = "it has no context";

@@ -27,6 +27,13 @@ void write_rows(writer& out, std::string_view name, const std::vector<explanatio
   }
 }
 
+/// Gives a client_request or key_query the quorums that the connection had when its command arrived.
+template <class Request>
+void add_quorums(Request& request, const pending_command& command, const cluster_view& view) {
+  if (const auto* bucket = command.quorums ? view.find_bucket(request.bucket) : nullptr)
+    command.quorums->apply_to(request, *bucket);
+}
+
 } // namespace
 
 void write_explanation(writer& out, const client_reply& reply) {
@@ -47,6 +54,8 @@ uint64_t requester::begin(call& c, completion_fn complete) {
   command.spec = &c.spec;
   command.via = &client_.via();
   command.complete = std::move(complete);
+  if (client_.quorums && !command.via->is_atomic())
+    command.quorums = client_.quorums;
   command.began_us = c.began_us;
   command.resp3 = client_.info.resp3;
   command.write = c.spec.may_write();
@@ -82,6 +91,8 @@ void requester::ask(call& c, client_request&& request, completion_fn complete) {
 void requester::send(place at, client_request&& request, bool alone) {
   request.explain_after_us = client_.env.logs.slow.explain_after_us();
   request.ignores_limit = client_.ignores_limit;
+  request.precedes_write = pipeline_.at(at.sequence).write;
+  add_quorums(request, pipeline_.at(at.sequence), client_.view());
   if (client_.tracking.on && request.what == client_request::kind::run && !client_.env.facts().has_older_members())
     protocol::strong::add_tracking_client(request.value, client_.info.id);
   if (client_.info.no_touch && request.what == client_request::kind::run &&
@@ -102,6 +113,8 @@ void requester::send_as_is(place at, client_request&& request) {
 }
 
 void requester::send(place at, node_request request) {
+  if (auto* query = std::get_if<key_query>(&request))
+    add_quorums(*query, pipeline_.at(at.sequence), client_.view());
   ++outstanding_;
   port_.ask({&owner_, at.sequence, at.part}, std::move(request));
 }

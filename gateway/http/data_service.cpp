@@ -132,10 +132,10 @@ bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucke
   auto quorums = !resp::route_of(bucket).is_atomic();
   auto pages = reads && (!quorums || bucket.is_convergent());
   for (const auto& [name, value] : to->where().parameters) {
-    auto* level = reads && name == "r"     ? &what.read
-                  : reads && name == "pr"  ? &what.read_owners
-                  : !reads && name == "w"  ? &what.write
-                  : !reads && name == "pw" ? &what.write_owners
+    auto* level = reads && name == "r"     ? &what.quorums.read
+                  : reads && name == "pr"  ? &what.quorums.read_owners
+                  : !reads && name == "w"  ? &what.quorums.write
+                  : !reads && name == "pw" ? &what.quorums.write_owners
                                            : nullptr;
     std::optional<problem> wrong;
     if (puts && (name == "ttl" || name == "ttl_ms"))

@@ -23,6 +23,7 @@ std::variant<client_request, problem> request_for(const protocol::bucket& bucket
   auto built = via.request_for(bucket, partitions, what);
   if (!built)
     return make_problem("bad_parameter", "If-Match is no ETag of this key: " + built.error().text);
+  what.quorums.apply_to(*built, bucket);
   return std::move(*built);
 }
 

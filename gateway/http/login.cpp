@@ -133,6 +133,8 @@ std::optional<problem> may_use(const acl::user& who, const protocol::bucket& buc
     return refuse_to(who, "set", {"set", key, ""}, bucket);
   case kind::remove:
     return refuse_to(who, "del", {"del", key}, bucket);
+  case kind::update: // Its command decides.
+    break;
   }
   return std::nullopt;
 }

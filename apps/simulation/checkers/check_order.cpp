@@ -13,15 +13,14 @@ namespace {
 using protocol::quorum_level;
 
 /// How many owners a request needed: in a sloppy bucket only PR and PW ask for any.
-uint32_t owners_of(const config::bucket_config& b, const quorum_level& all, const quorum_level& owners, uint32_t n,
-                   uint32_t by_default) {
+uint32_t owners_of(const config::bucket_config& b, uint32_t all, const quorum_level& owners, uint32_t n) {
   auto only = owners.resolve(n, 0).value_or(0);
-  return b.sloppy ? only : std::max(only, least_owners(all, n, by_default));
+  return b.sloppy ? only : std::max(only, all);
 }
 
 uint32_t owners_of(const config::bucket_config& b, const protocol::quorums& numbers, const operation& op, bool reads) {
-  return reads ? owners_of(b, op.request.read, op.request.read_owners, numbers.n, numbers.r)
-               : owners_of(b, op.request.write, op.request.write_owners, numbers.n, numbers.w);
+  return reads ? owners_of(b, least_owners_read(op.request, numbers.n, numbers.r), op.request.read_owners, numbers.n)
+               : owners_of(b, least_owners(op.request.write, numbers.n, numbers.w), op.request.write_owners, numbers.n);
 }
 
 /// Did the later of the two ask an owner that had what the earlier one left on its owners?

@@ -418,7 +418,7 @@ bool must_see(const evidence& e, const key_model& k, const operation& write, con
   }
   if (!numbers) { // By the numbers of whatever time: each read meets each write, as long as nothing else is asked for.
     auto by_default = write.request.write.level == protocol::quorum_level::kind::bucket_default &&
-                      read.request.read.level == protocol::quorum_level::kind::bucket_default;
+                      read.request.read.is_default() && !may_read_with_w(read.request);
     return (in_the_end || (counts && by_default && defaults_meet(e, k, write, read))) &&
            may_have_lost(e, k, write, read.completed).all() == 0;
   }
@@ -427,7 +427,7 @@ bool must_see(const evidence& e, const key_model& k, const operation& write, con
   auto asked = read.request.read_owners.resolve(n, 0).value_or(0);
   if (counts) {
     written = std::max(written, least_owners(write.request.write, n, numbers->w));
-    asked = std::max(asked, least_owners(read.request.read, n, numbers->r));
+    asked = std::max(asked, least_owners_read(read.request, n, numbers->r));
   }
   return may_have_lost(e, k, write, read.completed).left_of(written, numbers->w) + asked > n &&
          carried_over(e, k, write, read, written, asked);

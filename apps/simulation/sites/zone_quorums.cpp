@@ -20,6 +20,8 @@ bool holds_throughout(const key_model& k, sim_time from, sim_time to, Predicate 
 }
 
 bool is_local_under(const world::ownership& x, quorum_of q) {
+  if (q.reads && may_read_with_w(q.op.request))
+    return q.op.request.write.is_local();
   auto level = (q.reads ? q.op.request.read : q.op.request.write).level;
   return level == level_kind::local ||
          (level == level_kind::bucket_default && (q.reads ? x.numbers.zones.local_r : x.numbers.zones.local_w));
@@ -49,6 +51,14 @@ bool quorums_overlap(const protocol::bucket& b, const protocol::quorums& x) {
 
 uint32_t least_owners(const protocol::quorum_level& level, uint32_t n, uint32_t by_default) {
   return level.level == level_kind::local ? 1 : level.resolve(n, std::min(by_default, n)).value_or(0);
+}
+
+bool may_read_with_w(const client_request& x) {
+  return x.reads_for_write() && x.read.is_default() && !x.write.is_default();
+}
+
+uint32_t least_owners_read(const client_request& x, uint32_t n, uint32_t r) {
+  return std::min(least_owners(x.read, n, r), may_read_with_w(x) ? least_owners(x.write, n, r) : n);
 }
 
 bool meet_in_zone(const evidence& e, const key_model& k, quorum_of earlier, quorum_of later) {

@@ -10,6 +10,10 @@ bool quorums_overlap(const protocol::bucket& b, const protocol::quorums& x);
 
 /// The number of owners that a level needs in any zone.
 uint32_t least_owners(const protocol::quorum_level& level, uint32_t n, uint32_t by_default);
+/// True for a write whose client has chosen W and not R. Its read promises no more than a read with R = W.
+bool may_read_with_w(const client_request& x);
+/// As least_owners(), for the read of any request.
+uint32_t least_owners_read(const client_request& x, uint32_t n, uint32_t r);
 
 /// The read or the write quorum of an operation.
 struct quorum_of {
