@@ -3,8 +3,7 @@
 //   read   An owner refuses if its version is older than one that the session has seen. The next owner is asked, and
 //          repairs the first. If no reachable owner has the version, the read is repeated until its deadline.
 //   write  The value stores the session's dependencies. The reply waits a few milliseconds for all reachable owners,
-//          because no session has to remember a write that all owners have. An owner that has not been heard from
-//          lately is asked for the dot only after it has answered a probe.
+//          because no session has to remember a write that all owners have.
 //
 // Both first wait for the ring of the last vacating that the session has seen.
 #include "actors/modes/causal/causal_requests.hpp"
@@ -26,12 +25,10 @@ class causal_rule final : public session_rule, operation_part {
 public:
   causal_rule(const operation_part& part, causal_requests::session_counts& sessions)
       : operation_part(part), sessions_(sessions), past_(is_get(), request().seen.latest, request().seen.past,
-                                                         op_.writing() ? std::string_view{} : request().seen.of_key),
-        reads_blind_(op_.writing() && dot_source_may_be_silent()) {
+                                                         is_blind() ? std::string_view{} : request().seen.of_key),
+        reads_blind_(op_.read.is_probe()) {
     if (is_get())
       mark_.settled = context().env->shared->settled.get().until;
-    if (reads_blind_)
-      op_.probe_first();
   }
 
   timestamp latest() const override { return std::max(past_.latest(), op_.write.given_time()); }
@@ -235,23 +232,11 @@ public:
 
 private:
   bool is_get() const { return request().what == client_request::kind::get; }
+  bool is_blind() const { return op_.writing() || op_.read.is_probe(); }
 
   bool has_absent_owner() const {
     const auto& nodes = op_.replicas.nodes();
     return any_of(nodes, [this](node_id x) { return !context().peers[x].usable; });
-  }
-
-  /// A node that is cut off counts as up for a while. Once it has been asked for the dot, the write cannot go to
-  /// another owner, because it might happen twice.
-  bool dot_source_may_be_silent() const {
-    constexpr std::chrono::milliseconds heard_lately{5};
-    const auto& nodes = op_.replicas.nodes();
-    auto dot_source =
-        std::find_if(nodes.begin(), nodes.end(), [this](node_id x) { return context().peers.reachable(x); });
-    if (dot_source == nodes.end() || *dot_source == context().env->self)
-      return false;
-    auto heard = context().peers[*dot_source].heard;
-    return !heard || context().now - *heard > heard_lately;
   }
 
   void pause_writes() {

@@ -20,6 +20,10 @@ leaderless_operation::leaderless_operation(operation_context& context, request_s
       rule_(choose_rule({*this, counts})), session_(&no_session),
       writing_(!request.begins_with_read() && !bucket->is_convergent()) {
   replicas.place();
+  if (writing_ && dot_source_may_be_silent()) {
+    writing_ = false;
+    read.become_probe();
+  }
   if (request.write.is_local() && request.read.is_default()) // Clients cannot set R for a write that reads first.
     request.read = request.write;
 }
@@ -32,9 +36,15 @@ leaderless_operation::any_rule leaderless_operation::choose_rule(const operation
   return any_rule{std::in_place_type<plain_rule>, part};
 }
 
-void leaderless_operation::probe_first() {
-  writing_ = false;
-  read.become_probe();
+/// A node that is cut off counts as up for a while. Once it has been asked for the dot, the write cannot go to another
+/// owner, because it might happen twice. So a probe comes first, unless the node has just answered.
+bool leaderless_operation::dot_source_may_be_silent() const {
+  constexpr std::chrono::milliseconds heard_lately{5};
+  const auto* dot_source = first_where(nodes_, [this](node_id x) { return context_.peers.reachable(x); });
+  if (dot_source == nullptr || *dot_source == context_.env->self)
+    return false;
+  auto heard = context_.peers[*dot_source].heard;
+  return !heard || context_.now - *heard > heard_lately;
 }
 
 void leaderless_operation::start() {
@@ -54,7 +64,7 @@ void leaderless_operation::start_write() {
     return context_.refuse(*this, errc::no_quorum, fmt::format("W or PW is more than N {}", n));
   replicas.reset(); // Late answers to the read are not awaited.
   auto needs_deadline = read.is_running() && !read.is_probe();
-  writing_ = true;
+  writing_ = has_deadline_of_write_ = true;
   write.start(read.stop(), needs_deadline);
 }
 

@@ -2,7 +2,7 @@
 // and switches between the phases: read_phase is Dynamo's get, and write_phase its put. A value_rule chooses the path:
 //
 //   plain_rule, get     reading ──▶ reply
-//     put, remove       [reading, if read_first ──▶] writing ──▶ reply
+//     put, remove       [reading, if read_first or as a probe ──▶] writing ──▶ reply
 //   amend_rule          reading ──▶ writing, if the command changes something ──▶ reply
 //                                     └── once more, if the value has been replaced meanwhile
 //   convergent_rule     reading ──▶ writing, if the request has an intent ──▶ reply
@@ -36,9 +36,7 @@ public:
 
   bool writing() const override { return writing_; }
   bool has_removed_part() const override { return rule().has_removed_part(); }
-  bool has_deadline_of_write() const override {
-    return writing_ || read.is_probe() || rule().lagging_dot_source() || has_removed_part();
-  }
+  bool has_deadline_of_write() const override { return has_deadline_of_write_; }
   bool is_outdated(const protocol::ring& x) const override {
     return session_->is_outdated(x) || operation::is_outdated(x);
   }
@@ -62,8 +60,6 @@ public:
   /// Sends the client the result of the read, or the acknowledgement of the write.
   void finish(client_reply r);
   void read_again();
-  /// Makes a write begin with a probe (read_phase). Call it before the operation is added to the request table.
-  void probe_first();
 
   replica_set replicas;
   read_phase read;
@@ -77,12 +73,14 @@ private:
   friend class replica_set;    // No other part changes nodes_ or sends to them.
   using any_rule = std::variant<plain_rule, std::unique_ptr<value_rule>>; // A plain request allocates no rule.
   any_rule choose_rule(const operation_part& part) const;
+  bool dot_source_may_be_silent() const;
   void start_write();
   void take_next_step();
 
   any_rule rule_;
   session_rule* session_;
   bool writing_;
+  bool has_deadline_of_write_ = writing_; // Stays set if the write returns to reading.
   next_step next_ = next_step::wait;
 };
 

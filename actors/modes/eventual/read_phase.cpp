@@ -78,7 +78,8 @@ void read_phase::ask_for(node_id to, replica_op::kind what, bool by_clock) {
     asked_late_ |= 1U << op_.index_of(to);
   replica_op op;
   op.what = what;
-  op.key = request().key;
+  // Without sessions a probe needs nothing of the key, so it asks for one that is unlikely to cost a read of the disk.
+  op.key = is_probe_ && !op_.bucket->has_sessions() ? std::string(1, '\0') : request().key;
   op.by_clock = by_clock;
   op_.rule().prepare_read(op);
   op_.replicas.send(to, std::move(op));
