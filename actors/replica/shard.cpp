@@ -167,8 +167,11 @@ bool shard::read_ahead(const std::vector<const replica_op*>& writes) {
   for (const auto* op : writes) {
     const auto* rules = rules_of(op->bucket);
     const auto* at = rules != nullptr ? vnodes_.get(op->vnode()) : nullptr;
-    if (at != nullptr &&
-        (rules->reads_first(*op) || at->node.rule() == conflict_rule::crdt || (op->remove && at->overdue.is_at_limit)))
+    if (at == nullptr)
+      continue;
+    auto rule = at->node.rule();
+    if (rules->reads_first(*op) || rule == conflict_rule::crdt || (rule == conflict_rule::siblings && op->gives()) ||
+        (op->remove && at->overdue.is_at_limit))
       keys.push_back({at->node.id(), op->key});
   }
   return shard_context{parts_}.read_ahead(keys);
@@ -252,11 +255,8 @@ bool shard::has_sessions(bucket_id id) const {
 
 result<std::string> shard::clock_of(vnode_id id) {
   CREMA_TRY(const auto* at, vnodes_.find_whole(id));
-  auto readable = at->node.clock(); // A read repair takes a dot in this clock for a write that reads can see.
-  for (const auto& [place, unwritten] : commit_.objects().logged())
-    if (place == at->node.id())
-      readable.remove(unwritten);
-  return readable.encode();
+  // A read repair takes a dot in this clock for a write that reads can see.
+  return at->clock_without(commit_.objects().logged()).encode();
 }
 
 void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_fn& answer) {

@@ -262,6 +262,21 @@ bool dot_clock::has_gaps() const {
   return any_of(entries_, [](const entry& e) { return !e.intervals.empty(); });
 }
 
+size_t dot_clock::count_gaps() const {
+  size_t sum = 0;
+  for (const auto& e : entries_)
+    sum += e.intervals.size();
+  return sum;
+}
+
+void dot_clock::remove_oldest_interval() {
+  auto has_fewer = [](const entry& a, const entry& b) { return a.intervals.size() < b.intervals.size(); };
+  auto most = std::max_element(entries_.begin(), entries_.end(), has_fewer);
+  most->intervals.erase(most->intervals.begin());
+  if (most->empty())
+    entries_.erase(most);
+}
+
 dot_clock dot_clock::gaps() const {
   dot_clock all;
   for (const auto& e : entries_)

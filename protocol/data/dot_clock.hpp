@@ -62,6 +62,9 @@ public:
   bool has_gaps() const;
   /// The dots in those gaps.
   dot_clock gaps() const;
+  size_t count_gaps() const;
+  /// Removes the lowest interval above the base of the replica that has the most. @pre has_gaps()
+  void remove_oldest_interval();
   bool empty() const { return entries_.empty(); }
   /// Replica ids with at least one dot.
   size_t replicas() const { return entries_.size(); }

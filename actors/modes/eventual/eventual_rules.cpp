@@ -3,6 +3,7 @@
 #include "actors/replica/session_checks.hpp"
 #include "base/large_buffer.hpp"
 #include "protocol/data/adds_value.hpp"
+#include "protocol/data/sibling_bounds.hpp"
 #include "protocol/planted.hpp"
 
 #include <fmt/format.h>
@@ -81,32 +82,37 @@ bool eventual_rules::removes_value(const replica_op& op, const held_vnode& at) c
   return stored.object && at.node.sibling_count(*stored.object) > 0;
 }
 
+/// A put with a context counts only the stored siblings. So that it misses few, it ends a batch that has grown long.
 bool eventual_rules::reads_first(const replica_op& op) const {
   return op.what == replica_op::kind::amend ||
-         (op.what == replica_op::kind::put && !op.has_context && !op.remove &&
+         (op.what == replica_op::kind::put && !op.remove &&
+          (!op.has_context || context_.writes().size() >= siblings_max) &&
           context_.ring().find_bucket(op.bucket)->conflict == conflict_rule::siblings);
 }
 
-/// A put without a context adds a sibling, so the key is read first to check the limits on their number and size.
-bool eventual_rules::takes_sibling(size_t source, const replica_op& op, const held_vnode& at, const answer_fn& answer) {
-  context_.write_now(answer);
+/// Refuses a put that would take the key beyond the limits on siblings, and closes the gaps in a long context.
+result<void> eventual_rules::check_siblings(const replica_op& op, const held_vnode& at, dot_clock& context,
+                                            const answer_fn& answer) {
+  if (reads_first(op))
+    context_.write_now(answer);
   auto stored = context_.objects().get(at.node.id(), op.key);
-  auto count = stored.object ? at.node.sibling_count(*stored.object) : 0;
-  auto full = stored.object && stored.object->size() + op.data.size() > object_bytes_max;
-  if (count >= siblings_max)
-    context_.refuse(source, op, errc::too_many_siblings,
-                    fmt::format("the key has {} siblings; read it (KV.GET) and write with the CONTEXT you get", count),
-                    answer);
-  else if (full)
-    context_.refuse(
-        source, op, errc::too_big,
-        fmt::format("the {} siblings of the key hold {} MiB; read it (KV.GET) and write with the CONTEXT you get",
-                    count, stored.object->size() >> 20),
-        answer);
-  else if (count == siblings_warn) // Warns once as the number grows.
-    context_.env().log->warn("bucket {}: a put without context on a key with {} siblings",
-                             context_.ring().find_bucket(op.bucket)->name, count);
-  return count < siblings_max && !full;
+  auto object = stored.object ? protocol::view_siblings(*stored.object) : protocol::siblings_view{};
+  if (!stored.what.ok() || !object) // Reads report the damage. The write does not need the stored object.
+    return {};
+  protocol::sibling_split split{*object, context};
+  constexpr auto cure = "read it (KV.GET) and write with the CONTEXT you get";
+  if (!op.remove && split.put_exceeds_count())
+    return fail(errc::too_many_siblings, fmt::format("the key has {} siblings; {}", split.kept, cure));
+  if (!op.remove && split.put_exceeds_bytes(op.data.size()))
+    return fail(errc::too_big, fmt::format("the {} siblings of the key hold {} MiB; {}", split.kept + split.replaced,
+                                           (split.kept_bytes + split.replaced_bytes) >> 20, cure));
+  if (!op.remove && split.replaced == 0 && split.kept == siblings_warn) // Warns once as the number grows.
+    context_.env().log->warn("bucket {}: a put adds to a key with {} siblings",
+                             context_.ring().find_bucket(op.bucket)->name, split.kept);
+  // A read here would show the writer no value that it has not seen, so it may have the context of such a read.
+  if (split.kept == 0 && context.count_gaps() > protocol::context_gaps_closed())
+    context.join(at.clock_without(context_.objects().logged()));
+  return {};
 }
 
 /// Changes the expiry of a value. A fallback refuses, because it cannot know whether the value has been replaced.
@@ -164,9 +170,9 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
     if (!decoded)
       return context_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
     context = std::move(*decoded);
-  } else if (siblings && !op.remove && !takes_sibling(source, op, at, answer)) {
-    return;
   }
+  if (auto fits = siblings && !amended ? check_siblings(op, at, context, answer) : result<void>{}; !fits)
+    return context_.refuse(source, op, fits.error().why, std::move(fits.error().text), answer);
   // With `any_time`, all available owners are ahead, so the drift bound counts from this node's newest timestamp.
   if (!clock.observe(op.time, op.any_time ? std::max(limit, to_micros(clock.latest())) : limit))
     return context_.refuse(source, op, errc::clock_skew,

@@ -37,8 +37,8 @@ private:
            const std::optional<protocol::lww_view>& amended = std::nullopt);
   void amend(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   void apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
-  /// @returns true if the key has room for another sibling. Otherwise it refuses the write.
-  bool takes_sibling(size_t source, const replica_op& op, const held_vnode& at, const answer_fn& answer);
+  result<void> check_siblings(const replica_op& op, const held_vnode& at, protocol::dot_clock& context,
+                              const answer_fn& answer);
   bool removes_value(const replica_op& op, const held_vnode& at) const;
   bool lacks_room_for(const replica_op& op, const held_vnode& at) const;
   void answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket);

@@ -2,6 +2,7 @@
 
 #include "actors/modes/eventual/leaderless_operation.hpp"
 #include "protocol/data/outline.hpp"
+#include "protocol/data/sibling_bounds.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -87,6 +88,16 @@ void plain_rule::prepare_put(node_id /*to*/, replica_op& op) {
     op.ttl_ms = protocol::time_left(op.expires_at, context().env->wall_ms());
 }
 
+/// A write that took its context from a read has met newer siblings of concurrent writers, and reads again.
+std::optional<result<next_step>> plain_rule::on_write_answer(node_id /*from*/, replica_answer& answer) {
+  auto is_full = answer.status == errc::too_many_siblings || answer.status == errc::too_big;
+  if (!is_full || !request().read_first || request().context || op_.write.has_dot() || op_.answered ||
+      op_.bucket->conflict != conflict_rule::siblings || ++rereads_ > rereads_max)
+    return std::nullopt;
+  has_context_ = false;
+  return next_step::read_again;
+}
+
 void plain_rule::after_write(dot given) { op_.finish(acknowledgement(given)); }
 
 client_reply plain_rule::acknowledgement(dot given) {
@@ -95,6 +106,11 @@ client_reply plain_rule::acknowledgement(dot given) {
   r.existed = existed_;
   if (op_.bucket->conflict != conflict_rule::lww) {
     r.context = std::move(replaced_);
+    if (r.context.count_gaps() > protocol::context_gaps_closed()) // The dot source may have closed them.
+      if (auto delta = protocol::view_siblings(op_.write.delta()))
+        r.context.join(delta->seen);
+    if (r.context.count_gaps() > protocol::context_gaps_max)
+      r.context.remove_oldest_interval();
     r.context.add(given);
   }
   return r;

@@ -13,6 +13,7 @@ public:
   bool adds_data() const override;
   void also_replace(const protocol::dot_clock& writes) override;
   void prepare_put(node_id to, replica_op& op) override;
+  std::optional<result<next_step>> on_write_answer(node_id from, replica_answer& answer) override;
   void after_write(dot given) override;
 
 protected:
@@ -20,11 +21,14 @@ protected:
   client_reply acknowledgement(dot given);
 
 private:
+  static constexpr uint8_t rereads_max = 32;
+
   bool read_values(const std::string& object, client_reply& r) const;
 
   protocol::dot_clock replaced_; // The versions that the write replaces.
   bool has_context_;             // The client or the read has named them.
   bool existed_ = false;
+  uint8_t rereads_ = 0;
 };
 
 } // namespace crema

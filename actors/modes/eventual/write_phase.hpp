@@ -37,6 +37,7 @@ public:
   bool all_have_it() const;
   bool others_may_answer() const { return put_ && !put_->done_nearby(); }
   dot given() const { return given_; }
+  std::string_view delta() const { return delta_; }
   timestamp given_time() const { return time_; }
   void explain(explanation::fields& summary) const;
 
