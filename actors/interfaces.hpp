@@ -53,6 +53,7 @@ using replica_messages =
             scrub_request,  // -> scrub_found                               (and listings, from coordinators)
             scrub_read,     // -> scrub_states
             key_repairs,    // -> keys_repaired
+            message_piece,  // -> message_piece, or the reply to the request that it completes
             kept_number, held_sources, // From handoff.
             report_request, // -> shard_report, once the reported state is on disk.
             count_request,  // -> count_reply

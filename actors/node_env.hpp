@@ -46,7 +46,7 @@ struct node_env {
   struct page_limits {
     uint32_t bytes_max = 64 * 1024;       ///< Small, because clients wait while a page is built or stored.
     size_t ahead_bytes = size_t{1} << 19; ///< Limits the missing keys that a source remembers between pages.
-    size_t piece_bytes = size_t{1} << 20; ///< Larger batches of strong buckets are sent in pieces.
+    size_t piece_bytes = size_t{1} << 20; ///< Larger objects, requests and answers are sent in pieces.
   };
   page_limits pages;                     ///< For catch-up and refill. The simulator lowers these three limits.
   protocol::trim_limits trims;           ///< For trimming dot logs.

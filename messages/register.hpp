@@ -62,7 +62,8 @@
   each(script_note) \
   each(client_note) \
   each(sizes_request) \
-  each(sizes_reply)
+  each(sizes_reply) \
+  each(message_piece)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

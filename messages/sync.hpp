@@ -309,6 +309,12 @@ struct scrub_states {
   std::vector<std::string> objects; ///< As stored, for a prefix of the keys. Empty: the key is absent.
   std::string clock;                ///< The vnode's clock when they were read.
 
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const auto& x : objects)
+      sum += x.size();
+    return sum;
+  }
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_states& x) {
     return inspect_versioned(f, "crema::scrub_states", x.version, x.objects, x.clock);
@@ -331,6 +337,12 @@ struct key_repairs : vnode_request<key_repairs> {
   std::string clock;            ///< The receiver's clock at the first reading. A key with a later write is refused.
   std::vector<key_repair> keys; ///< In key order.
 
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const auto& k : keys)
+      sum += k.key.size() + k.object.size();
+    return sum;
+  }
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, key_repairs& x) {
     return inspect_versioned(f, "crema::key_repairs", x.version, x.epoch, x.bucket, x.partition, x.clock, x.keys);
@@ -344,6 +356,20 @@ struct keys_repaired {
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, keys_repaired& x) {
     return inspect_versioned(f, "crema::keys_repaired", x.version, x.repaired, x.refused);
+  }
+};
+
+/// Handoff <-> replica: a piece of a large request or reply (actors/handoff/replica_asker.hpp). Since version 32.
+/// With `bytes`, it continues a request of `size` bytes. Without, it asks for up to `size` bytes of a reply.
+struct message_piece {
+  uint16_t version = message_version_newest;
+  uint64_t transfer = 0; ///< Chosen by the replica. 0 in the first piece of a request.
+  uint64_t offset = 0, size = 0;
+  std::string bytes{};
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, message_piece& x) {
+    return inspect_versioned(f, "crema::message_piece", x.version, x.transfer, x.offset, x.size, x.bytes);
   }
 };
 

@@ -64,6 +64,7 @@ constexpr uint16_t first_with_sites = 31, first_with_sharding_jobs = 31;
 constexpr uint16_t first_with_lock_modes = 31, first_with_read_rounds = 31, first_with_cluster_clients = 31;
 constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31, first_with_victim_offers = 31;
 constexpr uint16_t first_with_partial_vacating = 32, first_with_damaged_vnodes = 32;
+constexpr uint16_t first_with_message_pieces = 32;
 constexpr uint16_t first_with_confirmed_copies = 32, first_with_roll_calls = 32;
 
 struct spoken_versions {

@@ -65,8 +65,10 @@ struct coordinator_state : request_port, listing_port {
       return; // Lost between two events; the request table hears of it next.
     auto shard = p.route.via ? 0 : op.partition % p.replicas.size();
     auto& out = p.route.via ? p.relayed : p.out[shard];
-    op.takes_pieces =
-        op.what == replica_op::kind::run && to != env->self && !p.route.via && p.version >= first_with_copy_windows;
+    op.takes_pieces = (op.what == replica_op::kind::run || op.data.size() > env->pages.piece_bytes) &&
+                      to != env->self && !p.route.via && p.version >= first_with_copy_windows;
+    if (!op.takes_pieces && to != env->self && !protocol::fits_one_message(op.data.size()))
+      return env->log->warn("a write of {} MiB needs a direct link to {}", op.data.size() >> 20, env->name_of(to));
     auto travels_alone = is_renewable(op);
     if (travels_alone)
       send_out(p, shard);

@@ -305,6 +305,7 @@ caf::behavior handoff(caf::stateful_actor<handoff_state>* self, const env_ptr& e
   drop_unexpected(self, env);
   st.ring = env->first_ring;
   st.self = self;
+  st.asker = std::make_unique<replica_asker>(*self, env);
   st.replicas[env->self] = std::move(local_replicas);
   st.planner = std::make_unique<protocol::sync_planner>(env->self, st.ring, lost_after(env->config));
   st.budget = protocol::sync_budget{uint64_t{env->config.sync.mb_per_s_max} << 20};

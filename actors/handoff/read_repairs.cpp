@@ -30,8 +30,8 @@ void read_repairs::step(const job& j, node_id to, Request request, Next next) {
   if (target == nullptr)
     return finish(j, ctx_.env->name_of(to) + " is not linked");
   request.version = ctx_.spoken_with(to);
-  ctx_.self->request(*target, step_timeout, std::move(request))
-      .then([next](const Reply& reply) { next(reply); }, [this, j](const caf::error& e) { finish(j, text_of(e)); });
+  auto on_error = [this, j](const caf::error& e) { finish(j, text_of(e)); };
+  ctx_.asker->ask<Reply>({to, *target, ctx_.spoken_with(to), step_timeout, on_error}, std::move(request), next);
 }
 
 void read_repairs::run(const job& j) {

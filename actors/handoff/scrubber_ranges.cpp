@@ -151,14 +151,13 @@ void scrubber::ask(const scrub_ptr& x, std::vector<std::pair<size_t, Request>> r
     }
     auto& request = requests[i].second.about(ctx_.ring->epoch, x->vnode);
     request.version = ctx_.spoken_with(node);
-    ctx_.self->request(*target, sync_context::page_timeout, std::move(request))
-        .then(
-            [all, arrived, check, i, owner](Reply& reply) {
-              auto error = check(owner, reply);
-              all->replies[i] = std::move(reply);
-              arrived(owner, error);
-            },
-            [arrived, owner](const caf::error& e) { arrived(owner, text_of(e)); });
+    auto on_error = [arrived, owner](const caf::error& e) { arrived(owner, text_of(e)); };
+    replica_asker::question q{node, *target, request.version, sync_context::page_timeout, on_error};
+    ctx_.asker->ask<Reply>(std::move(q), std::move(request), [all, arrived, check, i, owner](Reply& reply) {
+      auto error = check(owner, reply);
+      all->replies[i] = std::move(reply);
+      arrived(owner, error);
+    });
   }
 }
 

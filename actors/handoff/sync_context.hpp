@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/errors.hpp"
+#include "actors/handoff/replica_asker.hpp"
 #include "actors/interfaces.hpp"
 #include "protocol/sync/planner/sync_planner.hpp"
 #include "protocol/sync/sync_budget.hpp"
@@ -41,6 +42,7 @@ struct sync_context {
   protocol::ring_ptr ring; ///< The newest ring that all shards of this node have.
   std::unique_ptr<protocol::sync_planner> planner;
   std::shared_ptr<held_writes> held;
+  std::unique_ptr<replica_asker> asker;
   std::map<node_id, std::vector<caf::actor>> replicas; ///< Those of this node and of linked peers.
   std::map<node_id, peer> peers;                       ///< Linked ones.
   std::map<node_id, time_point> heard;                 ///< When each peer last reported what it has.

@@ -12,6 +12,7 @@ struct sync_session {
   vnode_id vnode;
   node_id from{};
   uint64_t requests = 0; // Numbers the requests. An answer to an earlier one is ignored.
+  uint64_t pieces = 0;   // Counts the requests for pieces of large pages.
   bool waiting = false;  // `from` has not answered the last request yet.
   bool stuck = false;    // The answer to the last request is overdue (sync_context::page_timeout).
   protocol::page_demand demand;
@@ -65,8 +66,8 @@ void sync_sessions::no_answer(const session_ptr& s, const std::string& why) {
   give_up_or_wait(s, why);
 }
 
-/// Probes whether the awaited page was lost. The source answers in order, so if the probe's answer comes first, the
-/// page will never come. The probe also keeps the source of a refill from trimming its log.
+/// Probes whether the awaited page or piece was lost. The source answers in order, so if the probe's answer comes
+/// first, the page will never come. The probe also keeps the source of a refill from trimming its log.
 void sync_sessions::probe(const session_ptr& s) {
   const auto* source = ctx_.replica_of(s->from, s->vnode.partition);
   if (source == nullptr)
@@ -76,8 +77,8 @@ void sync_sessions::probe(const session_ptr& s) {
   auto question = fill_request{}.about(ctx_.ring->epoch, s->vnode);
   question.version = ctx_.spoken_with(s->from);
   question.stage = fill_stage::begin;
-  auto answered = [this, s, number = s->requests] {
-    if (s->requests == number && s->waiting)
+  auto answered = [this, s, number = s->requests, pieces = s->pieces] {
+    if (s->requests == number && s->pieces == pieces && s->waiting)
       no_answer(s, "no answer");
   };
   ctx_.self->request(*source, page_timeout_max, std::move(question))
@@ -88,7 +89,7 @@ void sync_sessions::probe(const session_ptr& s) {
             });
 }
 
-/// Marks the session as stuck. A key is sent whole, however large, and blocks the connection until its end. So the page
+/// Marks the session as stuck. A large key can take minutes on a slow link, so the page
 /// is awaited until a later probe is answered. Meanwhile the session does not count against the limits of others.
 void sync_sessions::mark_stuck(const session_ptr& s) {
   s->stuck = true;
@@ -115,27 +116,30 @@ void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next
     request.version = ctx_.spoken_with(to);
   // The local replica may need long to store a large convergent key, and a new attempt would need as long.
   auto timeout = s->waiting || to == ctx_.env->self ? page_timeout_max : sync_context::page_timeout;
-  ctx_.self->request(*target, timeout, std::move(request))
-      .then(
-          [s, next, number](const Reply& reply) {
-            if (s->requests != number)
-              return;
-            s->waiting = s->stuck = false;
-            s->tries = 0;
-            next(reply);
-          },
-          [this, s, to, number](const caf::error& e) {
-            if (s->requests != number)
-              return;
-            if (errc_of(e) == errc::ok && to == s->from) // Not a refusal: the source timed out, or is stopping.
-              return no_answer(s, text_of(e));
-            s->waiting = s->stuck = false;
-            if (errc_of(e) == errc::behind)
-              ctx_.planner->found_behind(s->vnode, s->from);
-            if (errc_of(e) == errc::clock_skew)
-              ctx_.planner->found_skewed(s->vnode, s->from);
-            finish(s, text_of(e));
-          });
+  auto on_error = [this, s, to, number](const caf::error& e) {
+    if (s->requests != number)
+      return;
+    if (errc_of(e) == errc::ok && to == s->from) // Not a refusal: the source timed out, or is stopping.
+      return no_answer(s, text_of(e));
+    s->waiting = s->stuck = false;
+    if (errc_of(e) == errc::behind)
+      ctx_.planner->found_behind(s->vnode, s->from);
+    if (errc_of(e) == errc::clock_skew)
+      ctx_.planner->found_skewed(s->vnode, s->from);
+    finish(s, text_of(e));
+  };
+  auto before_piece = [s, number] {
+    ++s->pieces;
+    return s->requests == number;
+  };
+  replica_asker::question q{to, *target, ctx_.spoken_with(to), timeout, on_error, before_piece};
+  ctx_.asker->ask<Reply>(std::move(q), std::move(request), [s, next, number](const Reply& reply) {
+    if (s->requests != number)
+      return;
+    s->waiting = s->stuck = false;
+    s->tries = 0;
+    next(reply);
+  });
 }
 
 sync_sessions::page_source& sync_sessions::source_of(node_id node) {

@@ -100,6 +100,21 @@ bool may_read_rows(const Request& /*x*/) {
 }
 bool may_read_rows(const scrub_request& x) { return !x.heads_only; }
 
+template <class Reply>
+constexpr bool has_objects =
+    std::is_same_v<Reply, page_message> || std::is_same_v<Reply, fill_page> || std::is_same_v<Reply, scrub_states>;
+
+/// @returns the error to send in place of a page that a large key has taken far beyond the size that was asked for.
+template <class Reply>
+caf::error keep_if_large(replica_self self, Reply& page, size_t asked_bytes) {
+  auto& st = self->state;
+  auto bytes = page.bytes();
+  if (page.version >= first_with_message_pieces && bytes > asked_bytes + st.env->pages.piece_bytes)
+    return st.kept.keep_reply(self->system(), caf::make_message(std::move(page)), st.env->own_time());
+  return protocol::fits_one_message(bytes) ? caf::none
+                                           : make_errc(errc::too_big, "a key is too large for an older crema");
+}
+
 /// Replies with the result of `work`, which runs in the background.
 /// @param at_once overtakes other background work. The repair of one key does, because a read may wait for it.
 template <class Reply, class Request, class Work>
@@ -107,15 +122,21 @@ caf::result<Reply> reply_to(replica_self self, Request& x, Work work, bool at_on
   auto promise = self->make_response_promise<Reply>();
   auto reply = std::make_shared<result<Reply>>();
   auto needs_turn = may_read_rows(x);
+  size_t asked_bytes = 0;
+  if constexpr (has_objects<Reply>)
+    asked_bytes = x.bytes_max;
   key_turns::job steps{x.vnode()};
   steps.work = [self, reply, request = std::move(x), work](const answer_fn& answer) {
     *reply = checked<Reply>(self, request, work, answer);
   };
-  steps.then = [promise, reply]() mutable {
-    if (*reply)
-      promise.deliver(std::move(**reply));
+  steps.then = [=]() mutable {
+    auto error = *reply ? caf::error{} : to_error(reply->error());
+    if constexpr (has_objects<Reply>)
+      error = error ? error : keep_if_large(self, **reply, asked_bytes);
+    if (error)
+      promise.deliver(std::move(error));
     else
-      promise.deliver(to_error(reply->error()));
+      promise.deliver(std::move(**reply));
   };
   auto job = [self, needs_turn, both = std::move(steps)]() mutable {
     if (needs_turn && self->state.work->is_convergent(both.vnode.bucket))
@@ -132,6 +153,21 @@ caf::result<Reply> reply_to(replica_self self, Request& x, Work work, bool at_on
     self->state.jobs.run_in_background(std::move(job));
   }
   return promise;
+}
+
+void on_message_piece(replica_self self, const message_piece& x) {
+  auto& st = self->state;
+  auto promise = self->make_response_promise();
+  self->leave_lane_for(replica_state::away_for);
+  auto m = st.kept.on_piece(self->system(), x, st.env->own_time());
+  if (!m)
+    promise.deliver(to_error(m.error()));
+  else if (m->match_elements<page_message>())
+    promise.delegate(caf::actor{self}, std::move(m->get_mutable_as<page_message>(0)));
+  else if (m->match_elements<key_repairs>())
+    promise.delegate(caf::actor{self}, std::move(m->get_mutable_as<key_repairs>(0)));
+  else
+    promise.deliver(std::move(*m));
 }
 
 void want_primary_tick(replica_self self) {
@@ -263,6 +299,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
           return work.scrubs().repair_keys(repairs, answer);
         });
       },
+      [self](const message_piece& x) { on_message_piece(self, x); },
       [self](kept_number& x) {
         run_own_write(self, x, [](shard& work, const kept_number& y) { work.put_number(y.name, y.number); });
       },
@@ -290,6 +327,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         run_own_write(self, x, [self](shard& work, const drop_temporary& y) { work.drop(y.task, answers(self)); });
       },
       [self](report_request& x) {
+        self->state.kept.forget_unused(self->state.env->own_time());
         self->state.report_soon = self->state.report_soon || x.soon;
         if (x.again)
           return want_flush(self);

@@ -4,6 +4,8 @@
 #include "actors/replica/replica_state.hpp"
 #include "protocol/planted.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace crema {
@@ -23,10 +25,25 @@ void send_answers(replica_self self, replica_state::sender& s) {
   s.bytes = 0;
 }
 
+/// A large answer travels in pieces. A relay and an older node get it whole, or a refusal if no link would take it.
+void prepare_large(const replica_state& st, replica_state::sender& s, replica_answer& a) {
+  if (a.what != replica_answer::kind::ran && s.version >= first_with_copy_windows && st.links.runs_on(s.to, s.node))
+    s.takes_pieces = true;
+  if (s.takes_pieces || protocol::fits_one_message(a.data.size()))
+    return;
+  auto text =
+      fmt::format("{} can send {} MiB only over a direct link to an upgraded node", st.env->name, a.data.size() >> 20);
+  a.what = replica_answer::kind::refused;
+  a.status = errc::too_big;
+  a.data = std::move(text);
+}
+
 void answer(replica_self self, size_t source, replica_answer a) {
   auto& s = self->state.senders[source];
   if (a.what == replica_answer::kind::progress && s.version < first_with_progress)
     return;
+  if (a.data.size() > self->state.env->pages.piece_bytes && s.node != self->state.env->self)
+    prepare_large(self->state, s, a);
   a.has_crossed = a.what == replica_answer::kind::ran &&
                   self->state.env->shared->formats.at(protocol::stored_format::transactions).is_enabled();
   a.has_cut_off_mark = self->state.env->shared->has_cut_off_mark;

@@ -25,6 +25,11 @@ public:
     coming_.erase(node);
   }
 
+  /// True if `sender` runs on `node`, and so is no relay.
+  bool runs_on(const caf::strong_actor_ptr& sender, node_id node) const {
+    const auto* x = find_value(peers_, node);
+    return x != nullptr && !x->replicas.empty() && x->replicas.front().node() == sender->node();
+  }
   void set_route(const peer_route& x) { relays_[x.node] = x.via.value_or(x.node); }
 
   /// Joins small messages for one replica, and cuts large ones into pieces. Those for nodes without a link are lost.

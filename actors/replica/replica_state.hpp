@@ -5,6 +5,7 @@
 
 #include "actors/interfaces.hpp"
 #include "actors/link/batch_pieces.hpp"
+#include "actors/link/kept_messages.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/replica/paused_keys.hpp"
 #include "actors/replica/replica_jobs.hpp"
@@ -57,6 +58,7 @@ struct replica_state : private replica_jobs::host {
   // Other actors.
   std::vector<sender> senders; ///< Indexed by the shard's `source`. Cleared by a flush that leaves nothing unanswered.
   answer_pieces pieces;
+  kept_messages kept;
   replica_links links;
   caf::actor ring_manager;         ///< Null until the first ring arrives.
   caf::strong_actor_ptr report_to; ///< The actor that has requested the pending report.

@@ -150,7 +150,7 @@ result<bool> scrub_reader::repair_key(held_vnode& at, const key_repair& x, const
   if (protocol::hash_content(at.node.rule(), stored, 0).held != x.held)
     return false;
   auto right = protocol::restored(at.node.rule(), at.node.clock(), x.object);
-  if (!right || (right->size() > object_bytes_max && at.node.rule() != conflict_rule::crdt))
+  if (!right)
     return false;
   auto newest = protocol::newest_time(*right);
   if (!clock_.observe(newest))

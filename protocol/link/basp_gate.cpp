@@ -2,6 +2,7 @@
 
 #include "base/bytes.hpp"
 #include "base/types.hpp"
+#include "protocol/link/pieces.hpp"
 
 namespace crema::protocol {
 
@@ -19,8 +20,6 @@ enum operation : uint8_t {
 };
 
 constexpr uint32_t handshake_bytes_min = 16;
-// Messages are cut at 512 KiB (docs/internals/formats.md) unless one object is longer, and objects are bounded.
-constexpr uint32_t peer_bytes_max = static_cast<uint32_t>(2 * object_bytes_max);
 
 constexpr uint64_t plain_message_id = uint64_t{1} << 60; // caf::make_message_id().
 
@@ -66,7 +65,7 @@ std::optional<uint32_t> basp_gate::begin(std::string_view header) {
   auto high = in.be16();
   auto size = uint32_t{high} << 16 | in.be16();
   auto data = in.be64(), source = in.be64(), target = in.be64();
-  if (!in.finished() || size > (known_ ? peer_bytes_max : unauthenticated_bytes_max))
+  if (!in.finished() || size > (known_ ? link_message_bytes_max : unauthenticated_bytes_max))
     return std::nullopt;
   auto is_plain = operation_ == direct_message && flags_ == 0 && data == plain_message_id;
   plain_message_ = is_plain ? std::optional{actors{source, target}} : std::nullopt;
