@@ -251,17 +251,21 @@ struct scrub_request : vnode_request<scrub_request> {
   bool list = false; ///< Name the keys, not only their hash.
   uint32_t keys_max = 0;
   uint32_t bytes_max = 0;
-  uint64_t expires_ms = 0; ///< Values that expire at or before this count as deleted.
-  uint64_t seed = 0;       ///< Not 0: the answer has only `until`, which is a random key or empty.
-  bool heads_only = false; ///< For a listing: the hash of a large convergent key comes from its head.
-  std::string past{};      ///< For a listing: the excerpt of a session's past, if it has summaries.
+  uint64_t expires_ms = 0;   ///< Values that expire at or before this count as deleted.
+  uint64_t seed = 0;         ///< Not 0: the answer has only `until`, which is a random key or empty.
+  bool heads_only = false;   ///< For a listing: the hash of a large convergent key comes from its head.
+  std::string past{};        ///< For a listing: the excerpt of a session's past, if it has summaries.
+  bool fallback = false;     ///< For a listing: the receiver stands in for an owner, and lists its temporary vnode.
+  bool omits_hidden = false; ///< For a listing: deleted and expired keys are only summed up in the answer.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_request& x) {
     return inspect_versioned(
         f, "crema::scrub_request", x.version, x.epoch, x.bucket, x.partition, x.after, x.until, x.list, x.keys_max,
         x.bytes_max, x.expires_ms, since(first_with_listed_ranges, x.version, x.seed),
-        since(first_with_periods, x.version, x.heads_only), since(first_with_sites, x.version, x.past));
+        since(first_with_periods, x.version, x.heads_only), since(first_with_sites, x.version, x.past),
+        since(first_with_sloppy_listings, x.version, x.fallback),
+        since(first_with_sloppy_listings, x.version, x.omits_hidden));
   }
 };
 
@@ -286,11 +290,18 @@ struct scrub_found {
   std::vector<listed_key> listed;
   std::string clock;           ///< With a list: the vnode's clock when the keys were read.
   bool has_summarized = false; ///< The vnode also has the writes behind the summaries of the request.
+  uint64_t hidden_hash = 0;    ///< A hash of the deleted and expired keys that were omitted. 0: none was.
+  // In a causal bucket, what a session would learn by reading these keys.
+  timestamp hidden_latest = 0;
+  std::string hidden_past;
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_found& x) {
     return inspect_versioned(f, "crema::scrub_found", x.version, x.end, x.until, x.keys, x.bytes, x.hash, x.listed,
-                             x.clock, since(first_with_sites, x.version, x.has_summarized));
+                             x.clock, since(first_with_sites, x.version, x.has_summarized),
+                             since(first_with_sloppy_listings, x.version, x.hidden_hash),
+                             since(first_with_sloppy_listings, x.version, x.hidden_latest),
+                             since(first_with_sloppy_listings, x.version, x.hidden_past));
   }
 };
 
