@@ -11,18 +11,23 @@ std::string just_before(std::string_view key) {
   return key.back() == '\0' ? head : behind_prefix(head + static_cast<char>(key.back() - 1));
 }
 
-listed_range range_of_pattern(std::string_view pattern) {
-  constexpr size_t prefix_bytes_max = 1024; // The range is sent to every partition.
+pattern_prefix prefix_of_pattern(std::string_view pattern, size_t bytes_max) {
   std::string prefix;
   size_t at = 0;
-  for (; at < pattern.size() && prefix.size() < prefix_bytes_max; ++at) {
+  for (; at < pattern.size() && prefix.size() < bytes_max; ++at) {
     if (pattern[at] == '*' || pattern[at] == '?' || pattern[at] == '[')
       break;
     at += pattern[at] == '\\' && at + 1 < pattern.size() ? 1 : 0;
     prefix += pattern[at];
   }
+  return {std::move(prefix), at == pattern.size()};
+}
+
+listed_range range_of_pattern(std::string_view pattern) {
+  constexpr size_t prefix_bytes_max = 1024; // The range is sent to every partition.
+  auto [prefix, is_whole] = prefix_of_pattern(pattern, prefix_bytes_max);
   listed_range range{just_before(prefix), prefix};
-  if (at == pattern.size())
+  if (is_whole)
     return range;
   range.until.erase(prefix.find_last_not_of('\xFF') + 1);
   if (!range.until.empty())

@@ -35,6 +35,12 @@ using scan_series = std::shared_ptr<void>;
 std::string behind_prefix(std::string_view prefix);
 /// A string below the key, with the same exception for the keys between the two. Empty if the key is.
 std::string just_before(std::string_view key);
+/// The literal characters with which a glob pattern begins, without their escapes.
+struct pattern_prefix {
+  std::string text;
+  bool is_whole = false; ///< The pattern matches nothing else.
+};
+pattern_prefix prefix_of_pattern(std::string_view pattern, size_t bytes_max);
 /// A range with all keys that match a glob pattern. It is narrow if the pattern begins with literal characters.
 listed_range range_of_pattern(std::string_view pattern);
 

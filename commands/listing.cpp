@@ -32,6 +32,10 @@ result<listing_options> scan(argument_reader in) {
       options.type = in.next();
     } else if (in.take_with_value("group")) {
       options.group = in.next();
+    } else if (in.take_with_value("r")) {
+      options.r = in.next();
+    } else if (in.take_with_value("pr")) {
+      options.pr = in.next();
     } else if (in.take("novalues")) {
       return fail("ERR NOVALUES option can only be used in HSCAN");
     } else if (in.take("reachable")) {
@@ -108,7 +112,7 @@ reply draw_key(keyspace& keys) {
 } // namespace
 
 result<reply> run_listing(std::string_view command, const listing_options& options, keyspace& keys) {
-  if (options.group || options.reachable)
+  if (options.group || options.reachable || options.r || options.pr)
     return syntax_error();
   if (auto count = options.what == listing_kind::count ? keys.count() : std::nullopt)
     return reply::count(*count);
@@ -143,7 +147,7 @@ void add_listing_commands(data_table& table) {
     {"randomkey", 1, readonly, {}, randomkey, "1.0.0",
      "Get a random key", "request_policy:all_shards response_policy:special nondeterministic_output"},
     {"scan", -2, readonly, {}, scan, "2.8.0",
-     "Iterate over the keys [MATCH p] [COUNT n] [TYPE t] [GROUP g] [REACHABLE]",
+     "Iterate over the keys [MATCH p] [COUNT n] [TYPE t] [GROUP g] [REACHABLE] [R n] [PR n]",
      "nondeterministic_output request_policy:special response_policy:special"},
   });
   table.add("server", "keyspace", {

@@ -71,6 +71,7 @@ private:
       return;
     auto request = listing_request(query_.what);
     request.list = true;
+    request.omits_hidden = !is_convergent_;
     ++awaited_;
     for (auto node : owners_)
       if (unread_.count(node) == 0) {

@@ -2,7 +2,9 @@
 
 #include "actors/coordinator/exchange_log.hpp"
 #include "actors/coordinator/full_listing.hpp"
+#include "actors/coordinator/listing_quorum.hpp"
 #include "base/listed_range.hpp"
+#include "base/text.hpp"
 #include "protocol/modes/causal/session.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -43,13 +45,15 @@ public:
       return ask_primary(!port_.nodes().older_than(first_with_listed_ranges));
     if (query_.what.scope.all_owners && is(kind::list))
       return list_at_all_owners(port_, bucket_, std::move(query_));
-    choose_owners();
-    if (counting_ < needed_)
-      return fail(errc::no_quorum, fmt::format("needed {} owners{} to list keys, reachable {}", needed_,
-                                               counting_ < owners_.size() ? " in this zone" : "", counting_));
     if (is(kind::count))
       return ask_for_count();
-    is(kind::sample) ? ask_for_random_key() : ask_owners();
+    auto owners = listing_quorum::ordered_owners(port_.nodes(), bucket_, query_.what.partition);
+    if (auto n = static_cast<uint32_t>(owners.size());
+        !query_.what.read.resolve(n, 1) || !query_.what.read_owners.resolve(n, 0))
+      return refuse(errc::no_quorum, fmt::format("R or PR is more than N {}", n));
+    auto demand = choose_demand(owners);
+    quorum_.emplace(port_.nodes(), bucket_, query_.what.partition, std::move(owners), demand);
+    is(kind::sample) && !quorum_->missed() ? ask_for_random_key() : go_on();
   }
 
   /// Of what was read, or deleted. Called by the coordinator itself.
@@ -76,8 +80,6 @@ public:
       return;
     if (page_.status != errc::ok)
       return fail(page_.status, std::move(page_.error));
-    page_.latest = learned_.latest();
-    page_.past = learned_.encoded_past();
     if (!is(kind::cut))
       std::sort(page_.keys.begin(), page_.keys.end());
     std::sort(page_.versions.begin(), page_.versions.end(), [](const auto& a, const auto& b) { return a.key < b.key; });
@@ -123,6 +125,8 @@ private:
       page_.until.clear();
       page_.end = false;
     }
+    page_.latest = learned_.latest();
+    page_.past = learned_.encoded_past();
     query_.answer(std::move(page_));
   }
 
@@ -133,47 +137,52 @@ private:
     query_.answer(std::move(page));
   }
 
-  // -- Owners that sync ----------------------------------------------------------------------------------------------
+  // -- Replicas that sync --------------------------------------------------------------------------------------------
 
-  /// Stragglers are asked after the others, then those that were incomplete at their last answer. For a local quorum,
-  /// remote owners come last.
-  void choose_owners() {
-    const auto& nodes = port_.nodes();
-    auto all = nodes.owners_of(query_.what.partition, bucket_);
-    std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes[n].is_straggler; });
-    std::stable_partition(all.begin(), all.end(), [&](node_id n) { return !nodes.incomplete(vnode(), n); });
-    auto demand = protocol::read_demand({nodes.ring(), bucket_, nodes.self(), all});
-    needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : demand.required;
-    std::vector<node_id> remote;
-    for (size_t i = 0; i < all.size(); ++i)
-      if (nodes.reachable(all[i]))
-        (demand.zone.is_remote(i) ? remote : owners_).push_back(all[i]);
-    counting_ = owners_.size() + (demand.zone.required == 0 ? remote.size() : 0);
-    owners_.insert(owners_.end(), remote.begin(), remote.end());
+  /// A flush that missed keys would report a false success, so it needs at least the bucket's R, and counts only
+  /// owners. A scan of the reachable partitions names those that have no owner left.
+  protocol::quorum_demand choose_demand(const std::vector<node_id>& owners) {
+    auto& x = query_.what;
+    protocol::owner_set set{port_.nodes().ring(), bucket_, port_.nodes().self(), owners};
+    auto demand = protocol::read_demand(set, x.read, x.read_owners);
+    if (is(kind::remove)) {
+      if (auto usual = protocol::read_demand(set); usual.required >= demand.required) {
+        demand = usual;
+        x.read = x.read_owners = {};
+      }
+      demand.required_owners = demand.required;
+    }
+    if (x.scope.reachable)
+      demand.required_owners = std::max(demand.required_owners, 1U);
+    if (protocol::planted(protocol::bug::listing_ignores_pr))
+      demand.required_owners = 0;
+    return protocol::planted(protocol::bug::listed_by_one) ? protocol::quorum_demand{1} : demand;
   }
 
-  scrub_request request_to_owner() const {
+  scrub_request request_to(node_id node) const {
     auto look = listing_request(query_.what);
+    look.fallback = !quorum_->is_owner(node);
     if (!random_key_.empty())
       look.after = just_before(random_key_);
     return look;
   }
 
-  /// One owner proposes a key, and the listing from there checks it. If that owner fails, the first key is listed.
+  /// One replica proposes a key, and the listing from there checks it. If that replica fails, the first key is listed.
   void ask_for_random_key() {
-    auto look = request_to_owner();
+    auto look = request_to(quorum_->first());
     look.seed = query_.what.seed;
-    port_.look(owners_.front(), std::move(look),
+    port_.look(quorum_->first(), std::move(look),
                [self = shared_from_this()](const scrub_found* found, const failure& /*why*/) {
                  self->random_key_ = found != nullptr ? found->until : "";
-                 self->ask_owners();
+                 self->go_on();
                });
   }
 
   /// The page has no counts, and is not the last, if no owner tells them.
   void ask_for_count() {
-    auto owner = std::find_if(owners_.begin(), owners_.end(), [this](node_id n) { return port_.nodes()[n].usable; });
-    if (owner == owners_.end())
+    auto owners = listing_quorum::ordered_owners(port_.nodes(), bucket_, query_.what.partition);
+    const auto* owner = first_where(owners, [this](node_id n) { return port_.nodes()[n].usable; });
+    if (owner == nullptr)
       return answer();
     count_request request;
     request.bucket = bucket_.id;
@@ -186,56 +195,105 @@ private:
     });
   }
 
-  void ask_owners() {
-    while (asked_ < needed_)
-      ask_next();
+  /// Takes the next step after the start, and after each answer.
+  void go_on() {
+    if (quorum_->missed())
+      return fail(errc::no_quorum, what_is_missed(*quorum_->missed()));
+    auto due = quorum_->take_due();
+    looking_ += due.size();
+    if (looking_ == 0)
+      return quorum_->is_met() ? review_pages() : fail(errc::no_quorum, refusal_);
+    for (auto node : due)
+      ask(node);
   }
 
-  void ask_next() {
-    auto look = request_to_owner();
+  void ask(node_id node) {
+    auto look = request_to(node);
     look.list = true;
+    look.omits_hidden = !query_.what.names_hidden;
     if (lacks_summarized_)
       look.past = query_.what.seen.of_key;
-    port_.look(
-        owners_[asked_++], std::move(look),
-        [self = shared_from_this()](const scrub_found* found, const failure& why) { self->on_found(found, why.text); });
+    port_.look(node, std::move(look), [self = shared_from_this(), node](const scrub_found* found, const failure& why) {
+      --self->looking_;
+      if (self->ended_)
+        return;
+      found != nullptr ? self->take_page(node, *found) : self->take_refusal(node, why);
+      self->go_on();
+    });
   }
 
-  void on_found(const scrub_found* found, const std::string& why) {
-    if (ended_)
-      return;
-    if (found == nullptr)
-      return asked_ < counting_ ? ask_next() : fail(errc::no_quorum, "an owner does not list its keys: " + why);
-    protocol::owners_page page{{}, found->until, found->end};
-    for (const auto& x : found->listed) {
-      // Hidden copies of a convergent key can join to a visible one, so they count as different.
-      auto may_show = bucket_.is_convergent() && x.visible == 0 && x.held != 0 && needed_ > 1;
-      page.entries.push_back({x.key, may_show ? pages_.size() + 1 : learns() ? x.visible | 1 : x.visible});
+  void take_refusal(node_id from, const failure& x) {
+    if (x.why == errc::not_owner && !quorum_->is_owner(from)) { // The fallback holds nothing of the partition.
+      scrub_found nothing;
+      nothing.end = true;
+      return take_page(from, nothing);
+    }
+    refusal_ = "a replica does not list its keys: " + x.text;
+    quorum_->on_refusal(from, x.why);
+  }
+
+  void take_page(node_id from, const scrub_found& found) {
+    protocol::owners_page page{{}, found.until, found.end, found.hidden_hash};
+    page.clock = protocol::dot_clock::decode(found.clock).value_or(protocol::dot_clock{});
+    page.is_fallback = !quorum_->is_owner(from);
+    for (const auto& x : found.listed) {
+      auto may_show = bucket_.is_convergent() && x.visible == 0 && !learns();
+      page.entries.push_back({x.key, may_show ? ~x.held : learns() ? x.visible | 1 : x.visible, may_show});
       if (learns()) // The read of the key waits for these writes, unless they are overwritten.
         unknown_.subtract(seen_.exactly_of_key(vnode(), x.key));
     }
-    page_.examined = std::max(page_.examined, found->keys);
+    if (learns())
+      learned_.take(found.hidden_latest, found.hidden_past);
+    page_.examined = std::max(page_.examined, found.keys);
+    unknown_.subtract(page.clock);
+    lacks_summarized_ = lacks_summarized_ && !found.has_summarized;
     pages_.push_back(std::move(page));
-    unknown_.subtract(protocol::dot_clock::decode(found->clock).value_or(protocol::dot_clock{}));
-    lacks_summarized_ = lacks_summarized_ && !found->has_summarized;
-    if (pages_.size() < needed_)
-      return;
+    quorum_->on_page(from);
+  }
+
+  /// The quorum has answered. Any other owner may add what the session has seen, and so may a tombstone that was
+  /// omitted.
+  void review_pages() {
     if (!unknown_.empty() || lacks_summarized_) {
-      if (asked_ == owners_.size())
-        return fail(errc::unseen, what_is_unseen());
-      ++needed_;
-      counting_ = owners_.size(); // The quorum has answered, and any owner may add what the session has seen.
-      return ask_next();
+      if (quorum_->add_owner())
+        return go_on();
+      if (!unknown_.empty() && any_of(pages_, [](const auto& x) { return x.hidden_hash != 0; }))
+        return list_with_hidden_keys();
+      return fail(errc::unseen, what_is_unseen());
     }
+    protocol::drop_covered_fallbacks(pages_);
+    if (bucket_.is_convergent() && protocol::omitted_keys_may_differ(pages_))
+      return list_with_hidden_keys();
     settle(protocol::join_pages(pages_));
   }
 
+  void list_with_hidden_keys() {
+    query_.what.names_hidden = true;
+    list_keys(port_, std::move(query_));
+  }
+
+  std::string what_is_missed(const protocol::shortfall& x) const {
+    if (!refusal_.empty())
+      return refusal_;
+    const auto& nodes = port_.nodes();
+    auto absent = nodes.owners_of(query_.what.partition, bucket_);
+    erase_if(absent, [&nodes](node_id node) { return nodes.reachable(node); });
+    std::sort(absent.begin(), absent.end());
+    return fmt::format("needed {} {} to list keys; not reachable: {}", x.needed,
+                       x.local                                           ? "owners in this zone"
+                       : x.owners || !bucket_.sloppy || is(kind::remove) ? "owners"
+                                                                         : "replicas",
+                       names_of(absent));
+  }
+
   std::string what_is_unseen() const {
-    std::vector<std::string> names(owners_.size());
-    std::transform(owners_.begin(), owners_.end(), names.begin(), [this](node_id node) { return port_.name_of(node); });
     return fmt::format("no owner in reach ({}) has all that this session has seen of partition {}: {}",
-                       fmt::join(names, ", "), query_.what.partition,
+                       names_of(quorum_->asked()), query_.what.partition,
                        unknown_.empty() ? "writes that absent members lack" : in_words(unknown_));
+  }
+
+  std::string names_of(const std::vector<node_id>& nodes) const {
+    return joined(nodes, ", ", [this](node_id node) { return port_.name_of(node); });
   }
 
   void settle(protocol::joined_page all) {
@@ -255,6 +313,10 @@ private:
       r.what = is(kind::remove) ? client_request::kind::remove : client_request::kind::get;
       r.read_first = is(kind::remove) && bucket_.conflict != conflict_rule::lww;
       r.sizes_only = !is(kind::remove);
+      r.read = query_.what.read;
+      r.read_owners = query_.what.read_owners;
+      r.write = query_.what.write;
+      r.write_owners = query_.what.write_owners;
       r.seen = {query_.what.seen.latest, seen_.excerpt(vnode(), r.key).encode(), query_.what.seen.past};
     }
     waiting_ = requests.size();
@@ -346,8 +408,11 @@ private:
     if (query_.what.scope.reachable && (why == errc::no_quorum || why == errc::timeout || why == errc::unseen))
       return leave_out(std::move(text));
     // A request to a primary waits for the next one by itself.
-    if (!bucket_.has_primaries() && port_.try_again(query_, why))
-      return;
+    if (bucket_.has_primaries() || !port_.try_again(query_, why))
+      refuse(why, std::move(text));
+  }
+
+  void refuse(errc why, std::string text) {
     key_page page;
     page.status = why;
     page.outcome_unknown = page_.outcome_unknown;
@@ -358,9 +423,9 @@ private:
   listing_port& port_;
   const protocol::bucket bucket_;
   list_query query_;
-  std::vector<node_id> owners_; // That can be asked, in this order.
-  size_t asked_ = 0, needed_ = 0;
-  size_t counting_ = 0; // The first so many of owners_ count for the quorum.
+  std::optional<listing_quorum> quorum_;
+  size_t looking_ = 0;  // The number of pages that replicas still owe.
+  std::string refusal_; // The last one.
   bool ended_ = false;
   bool uses_ranges_ = false; // The primary was sent a command that older releases lack.
   std::string random_key_;

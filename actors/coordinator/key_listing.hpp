@@ -1,5 +1,5 @@
-// A page of the keys of one partition, for SCAN and its like. Where vnodes sync, R owners say what they hold, and what
-// they do not agree on is read as any client would read it. Where there is a primary, it knows.
+// A page of the keys of one partition, for SCAN and its like. Where vnodes sync, R replicas say what they hold, and
+// what they do not agree on is read as any client would read it. Where there is a primary, it knows.
 #pragma once
 
 #include "actors/coordinator/request_peers.hpp"
@@ -19,7 +19,7 @@ class listing_port {
 public:
   virtual ~listing_port() = default;
   virtual const request_peers& nodes() const = 0;
-  /// Asks an owner. The callback gets the owner's findings, or null and the reason for the failure.
+  /// Asks a replica. The callback gets its findings, or null and the reason for the failure.
   using told = std::function<void(const scrub_found* found, const failure& why)>;
   virtual void look(node_id at, scrub_request what, told then) = 0;
   /// Asks a member for the clock of its vnode. Fails with errc::not_owner if it has none. @pre The member is linked.

@@ -1,5 +1,6 @@
 #include "actors/replica/scrub_reader.hpp"
 
+#include "actors/replica/hidden_keys.hpp"
 #include "actors/replica/session_checks.hpp"
 #include "base/key_sample.hpp"
 #include "base/listed_range.hpp"
@@ -13,7 +14,7 @@ namespace crema {
 using protocol::dot_clock;
 
 result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const answer_fn& answer) {
-  CREMA_TRY(auto* at, vnodes_.complete_owner(request.vnode()));
+  CREMA_TRY(auto* at, request.fallback ? vnodes_.find_whole(request.vnode()) : vnodes_.complete_owner(request.vnode()));
   CREMA_CHECK(commit_.write_first(answer));
   if (request.seed != 0)
     return random_key(*at, request);
@@ -23,12 +24,13 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
   scrub_found found;
   found.end = true;
   size_t gaps = 0;
+  hidden_keys hidden{*env_, vnodes_.ring(), *at};
   storage::store::read_result whole;
   auto visit = [&](std::string_view key, std::string_view object) {
     if (!request.until.empty() && key > request.until)
       return false;
     auto has_room = found.keys == 0 || (found.keys < keys_max && found.bytes < bytes_max); // One is always looked at.
-    found.end = has_room && gaps < page_gaps_max();
+    found.end = has_room && gaps < page_gaps_max() && !hidden.fill_page();
     if (!found.end)
       return false;
     found.until = key;
@@ -42,9 +44,14 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
         return false;
       object = *whole.object;
     }
+    auto hashes = protocol::hash_content(at->node.rule(), object, request.expires_ms);
+    // The head of a large key does not tell all that a session learns from it.
+    if (request.omits_hidden && hashes.visible == 0 && !protocol::convergent::is_head(object)) {
+      hidden.add(key, object, hashes.held);
+      return true;
+    }
     ++found.keys;
     found.bytes += key.size() + object.size();
-    auto hashes = protocol::hash_content(at->node.rule(), object, request.expires_ms);
     range.add(key, hashes.visible);
     if (request.list)
       found.listed.push_back({std::string{key}, hashes.visible, hashes.held});
@@ -55,6 +62,7 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
   found.hash = range.value();
   if (request.list) {
     found.keys += gaps / gaps_per_key;
+    hidden.write_to(found);
     found.clock = at->node.clock().encode();
     auto seen = protocol::past::decode(request.past);
     found.has_summarized =

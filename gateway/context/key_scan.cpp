@@ -22,6 +22,17 @@ size_t keys_per_round(const protocol::bucket& bucket, key_scan::kind what) {
   return bucket.has_primaries() ? 32'768 : bucket.has_sessions() || what == key_scan::kind::flush ? 4096 : 16'384;
 }
 
+/// The slot of all keys that match, if the pattern is one key or its literal beginning has a whole hash tag. A tag
+/// behind a wildcard tells nothing, because the wildcard may match an earlier brace.
+std::optional<uint16_t> slot_of_pattern(std::string_view pattern) {
+  auto [prefix, is_whole] = prefix_of_pattern(pattern, key_bytes_max);
+  auto open = prefix.find('{');
+  auto close = prefix.find('}', open);
+  if (!is_whole && (close == std::string::npos || close == open + 1))
+    return std::nullopt;
+  return protocol::slot_of(prefix);
+}
+
 } // namespace
 
 std::vector<vnode_id> vnodes_of(const protocol::bucket& bucket, uint32_t partitions) {
@@ -86,9 +97,22 @@ void key_scan::resume(scan_place place) {
     skip_to(former_partition_.value());
   unfinished.front().after = std::move(place.after);
   unfinished.front().pace = place.pace;
-  wants_size_ = place.pace.wants_size(enough);
+  only_slot_ = slot_of_pattern(pattern);
+  drop_other_partitions();
+  wants_size_ = unfinished.front().pace.wants_size(enough);
   if (!wants_size_)
     keep_pace();
+}
+
+/// The cursor of a scan with another pattern or of an older release may be behind the slot. One empty page then ends
+/// the scan. A bucket in one partition keeps that one.
+void key_scan::drop_other_partitions() {
+  if (!only_slot_)
+    return;
+  auto wanted = protocol::partition_of_slot(*only_slot_, partitions_);
+  const auto* found = first_where(unfinished, [wanted](const part& x) { return x.where.partition == wanted; });
+  unfinished = {found != nullptr ? *found : unfinished.front()};
+  at_once.clear();
 }
 
 void key_scan::take_size() {
@@ -142,6 +166,7 @@ void key_scan::follow(const std::vector<protocol::bucket>& buckets, uint32_t par
     cut_ = {};
     found.clear();
     counted = examined_ = 0;
+    drop_other_partitions();
   }
 }
 
@@ -178,7 +203,7 @@ size_t key_scan::width() const {
 key_query::kind key_scan::query_kind(const part& x) const {
   if (what == kind::flush)
     return key_query::kind::remove;
-  if (what == kind::count && slot < 0 && !x.has_answered && !snapshots_.has_cut())
+  if (what == kind::count && slot < 0 && !counts_by_pages && !x.has_answered && !snapshots_.has_cut())
     return key_query::kind::count;
   return what == kind::random && !x.has_answered ? key_query::kind::sample : key_query::kind::list;
 }
@@ -199,7 +224,7 @@ std::vector<key_query> key_scan::begin_round() {
   } else if (has_result()) {
     round_ = round::close;
     queries = snapshots_.take_closings(round_pages_max);
-  } else if (lacks_cut() && !cut_.has_given_keys && (cut_.pages_asked > 0 || enough > page_keys_max)) {
+  } else if (lacks_cut() && !cut_.has_given_keys && (cut_.pages_asked > 0 || (enough > page_keys_max && !only_slot_))) {
     round_ = round::cut;
     queries.push_back(cut_query());
   } else {
@@ -233,6 +258,9 @@ std::vector<key_query> key_scan::page_queries() {
     query.bytes_max = static_cast<uint32_t>(round_bytes_max / awaited_);
     query.seed = seed_;
     query.snapshot = snapshots_.id_of(query.partition);
+    query.read = read;
+    query.read_owners = read_owners;
+    query.names_hidden = versions && versions->needs_hidden_keys();
   }
   return queries;
 }
@@ -325,6 +353,8 @@ void key_scan::end_round() {
 bool key_scan::take_page(part& x, client_reply& page, uint64_t& matching_units) {
   (query_kind(x) == key_query::kind::count ? counted : examined_) += page.count;
   x.has_answered = true;
+  if (versions)
+    versions->take_time(page.latest);
   if (page.sources)
     sources.emplace_back(x.where.partition, std::move(page.sources));
   auto matches = [&](const std::string& key) {
@@ -374,9 +404,10 @@ bool key_scan::is_atomic() const {
 key_query key_scan::cut_query() {
   begin_again();
   ++cut_.cuts_asked;
-  auto keys = (cursor == 0 || !cut_.has_met_keys) && !range_.until.empty() ? SIZE_MAX
-              : pattern != "*" || !type.empty()                            ? examined_max
-                                                                           : enough;
+  auto keys = only_slot_                                                     ? 0
+              : (cursor == 0 || !cut_.has_met_keys) && !range_.until.empty() ? SIZE_MAX
+              : pattern != "*" || !type.empty()                              ? examined_max
+                                                                             : enough;
   key_query query;
   query.what = key_query::kind::cut;
   query.bucket = unfinished.front().where.bucket;
@@ -392,11 +423,14 @@ void key_scan::take_cut() {
     return;
   }
   cut_.is_unsupported = told.values.size() == 1;
-  auto x = unfinished.begin();
-  for (auto id = told.values.begin() + 1; id != told.values.end() && x != unfinished.end(); ++id) {
-    snapshots_.add(x->where, id->value);
-    x = id->value.empty() ? unfinished.erase(x) : std::next(x);
-  }
+  auto where = unfinished.front().where;
+  for (auto id = told.values.begin() + 1; id != told.values.end(); ++id, ++where.partition)
+    snapshots_.add(where, id->value);
+  auto is_empty = [this](const part& x) {
+    return snapshots_.has_cut() && !snapshots_.is_beyond_cut(x.where.partition) &&
+           snapshots_.id_of(x.where.partition).empty();
+  };
+  unfinished.erase(std::remove_if(unfinished.begin(), unfinished.end(), is_empty), unfinished.end());
 }
 
 /// Drops the result so far if it cannot become that of one moment.
@@ -415,7 +449,7 @@ void key_scan::review_pages() {
 
 void key_scan::begin_again() {
   unfinished = {cut_.origin.value()};
-  for (uint32_t next = unfinished.front().where.partition + 1U; next < partitions_; ++next)
+  for (uint32_t next = unfinished.front().where.partition + 1U; next < partitions_ && !only_slot_; ++next)
     unfinished.push_back({{unfinished.front().where.bucket, static_cast<partition_id>(next)}});
   snapshots_.drop_cut();
   finished_.clear();

@@ -3,6 +3,8 @@
 //
 // Invariant: all keys before the place of the first unfinished partition have been examined, so a cursor is that place.
 //
+// A pattern that begins with a hash tag needs only the partition of that tag.
+//
 // In a sharded strong bucket, two pages could show a part of a request across partitions. So a call that needs more
 // than one page begins again on a *cut*: snapshots of one moment, of the partitions that it is likely to need. It ends
 // with the last of these partitions, and then closes the snapshots.
@@ -78,7 +80,9 @@ public:
   int32_t slot = -1; ///< Not negative: only keys of this slot of Redis Cluster.
   std::string type;  ///< In lower case; empty: any.
   listing_scope scope;
-  size_t enough = SIZE_MAX;       ///< The scan ends when `found` has so many keys,
+  protocol::quorum_level read, read_owners; ///< By default those of the connection, or else of the bucket.
+  bool counts_by_pages = false; ///< `count` lists the keys with a quorum, and does not take the number from one owner.
+  size_t enough = SIZE_MAX;     ///< The scan ends when `found` has so many keys,
   size_t examined_max = SIZE_MAX; ///< or when it has examined so many.
   /// Sharded strong buckets that one transaction may serve in place of pages, so that no other one shows in part.
   std::vector<bucket_id> at_once;
@@ -108,6 +112,7 @@ private:
   };
 
   bool has_result() const;
+  void drop_other_partitions();
   bool lacks_cut() const { return !snapshots_.has_cut() && !cut_.is_unsupported && is_atomic(); }
   std::vector<key_query> page_queries();
   void take_size();
@@ -128,6 +133,7 @@ private:
 
   size_t round_keys_max_;
   listed_range range_;
+  std::optional<uint16_t> only_slot_; // All keys that match the pattern are in this slot.
   uint64_t seed_ = 0;
   uint32_t partitions_;
   bool is_sharded_;

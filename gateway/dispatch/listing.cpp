@@ -122,6 +122,12 @@ bool advance_scan(completion& done, key_scan& scan) {
   return scan.done();
 }
 
+/// DBSIZE takes the count of one owner, unless the connection has asked for more.
+bool has_chosen_several_replicas(const client_state& client) {
+  auto is_several = [&client](protocol::quorum_level x) { return x.resolve(client.bucket().n, 1).value_or(2) > 1; };
+  return client.quorums && (is_several(client.quorums->read) || is_several(client.quorums->read_owners));
+}
+
 result<void> apply_scan_options(const call& c, const commands::listing_options& options, key_scan& scan) {
   scan.enough = options.count;
   scan.examined_max = std::max(options.count, scan_keys_min);
@@ -206,13 +212,16 @@ result<completion_fn> with_flushall(call& c, const protocol::strong::queued_comm
 result<void> list_keys(call& c) {
   CREMA_TRY(auto options, c.spec.run.data->as_listing({c.args, 1}));
   const auto& via = c.client.via();
-  if (options.what == key_scan::kind::count && !via.is_atomic()) { // Otherwise only primaries know which keys exist.
+  auto counts_by_pages = !via.is_atomic() && has_chosen_several_replicas(c.client);
+  // In a strong bucket only primaries know which keys exist.
+  if (options.what == key_scan::kind::count && !via.is_atomic() && !counts_by_pages) {
     c.requests.ask(c, key_count_request{c.client.bucket().id},
                    on_success([](completion& done) { done.out.integer(static_cast<int64_t>(done.reply.count)); }));
     return {};
   }
   key_scan scan{c.client.bucket(), c.env.opts().partitions, options.what};
   scan.pattern = options.pattern;
+  scan.counts_by_pages = counts_by_pages;
   constexpr size_t locked_pattern_bytes_max = 128; // Matching a longer one could keep the bucket locked for long.
   if (scan.pattern.size() > locked_pattern_bytes_max)
     scan.at_once.clear();

@@ -10,6 +10,9 @@ namespace crema::gateway::resp {
 result<void> list_keys(call& c);
 /// KV.SCAN.
 result<void> scan_all_owners(call& c);
+/// Sets a scan's R or PR from a client's text. @param name "r" or "pr".
+result<void> choose_read_quorum(key_scan& scan, const protocol::bucket& bucket, std::string_view name,
+                                std::string_view text);
 void run_scan(call& c, key_scan scan);
 /// The cursor with which the scan goes on at any node. 0: it is at the end, or at the very beginning.
 uint64_t issue_cursor(environment& env, const key_scan& scan);

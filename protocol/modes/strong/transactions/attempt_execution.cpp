@@ -345,8 +345,9 @@ reply attempt_execution::open_cut(std::optional<uint64_t> listed_keys) {
 }
 
 /// Home's keys do not count, because a listing may begin behind them. They only help to estimate the others.
+/// Without keys, only home is locked.
 std::vector<const reply*> attempt_execution::lock_from_home(uint64_t keys, bool takes_locks) {
-  uint64_t left = home().partitions - home().partition;
+  uint64_t left = keys == 0 ? 1 : home().partitions - home().partition;
   for (auto width = keys == UINT32_MAX ? left : std::min<uint64_t>(2, left);;) {
     auto counts = ask_each(consecutive_partitions(home().partition, width), internal::counts(), takes_locks);
     uint64_t sum = 0;
