@@ -130,6 +130,9 @@ namespace crema::protocol {
   BUG(backup_ignores_field_deadlines) \
   BUG(overwritten_awaited) \
   BUG(winner_dropped) \
+  BUG(filter_not_joined) \
+  BUG(summary_keys_not_joined) \
+  BUG(merge_takes_only_time) \
   BUG(log_gap_accepted) \
   BUG(unconfirmed_time_used) \
   BUG(copies_never_vote) \

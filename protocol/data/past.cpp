@@ -1,12 +1,14 @@
 #include "protocol/data/past.hpp"
 
 #include "base/tunable.hpp"
+#include "protocol/data/bit_string.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/planted.hpp"
 
 #include <xxhash.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace crema::protocol {
@@ -71,17 +73,21 @@ void past::part::drop_checks() {
     erase(check);
 }
 
-void past::part::drop_keys() {
-  for (const auto& x : std::exchange(writes, {})) {
-    dot_clock one;
-    one.add(x.id);
-    add_rest(one, x.time);
-  }
+past::key_filter past::key_filter::of_all_keys(bool has_rest) {
+  return {key_prefixes::of_all_keys(), has_rest ? mark_set::of_all_marks() : mark_set{}};
+}
+
+void past::key_filter::join(const key_filter& other) {
+  prefixes.join(other.prefixes);
+  if (marks.empty() || !planted(bug::filter_not_joined))
+    marks.join(other.marks);
 }
 
 void past::add(vnode_id where, std::string_view key, const dot& id, timestamp time) {
-  if (valid(id))
-    parts_[where].add({mark_of(key), id, time});
+  if (!valid(id))
+    return;
+  parts_[where].add({mark_of(key), id, time});
+  filters_[{where.bucket, id.replica}].prefixes.add(key);
 }
 
 void past::add_with_check(vnode_id where, std::string_view key, const dot& id, timestamp time) {
@@ -96,37 +102,39 @@ void past::add(write_summary summary) {
   auto at = std::partition_point(summaries_.begin(), summaries_.end(), [&summary](const write_summary& x) {
     return std::tie(x.bucket, x.present) < std::tie(summary.bucket, summary.present);
   });
-  if (at != summaries_.end() && at->bucket == summary.bucket && at->present == summary.present)
+  if (at != summaries_.end() && at->bucket == summary.bucket && at->present == summary.present) {
     at->time = std::max(at->time, summary.time);
-  else
+    if (!planted(bug::summary_keys_not_joined))
+      at->keys.join(summary.keys);
+  } else {
     summaries_.insert(at, std::move(summary));
+  }
 }
 
 void past::summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes,
                      std::optional<bucket_id> only) {
+  std::set<origin> summarized;
   for (auto p = parts_.begin(); p != parts_.end();) {
-    auto& x = p->second;
-    if (auto known = writes.find(p->first); known != writes.end() && (!only || *only == p->first.bucket)) {
-      std::pair before{x.writes.size(), x.rest.size()};
-      x.forget(0, &known->second);
-      if (std::pair{x.writes.size(), x.rest.size()} != before)
-        add({p->first.bucket, present, time});
+    auto& [where, x] = *p;
+    if (auto known = writes.find(where); known != writes.end() && (!only || *only == where.bucket)) {
+      auto replaced = of_partition(where);
+      replaced.meet(known->second);
+      for (const auto& range : replaced.ranges())
+        summarized.emplace(where.bucket, range.replica);
+      x.forget(0, &replaced);
     }
     p = x.empty() ? parts_.erase(p) : std::next(p);
   }
+  for (const auto& from : summarized)
+    add({from.first, present, time, filters_.at(from).prefixes});
+  if (!summarized.empty())
+    drop_unused_filters();
 }
 
 void past::take_marks(const session_marks& other) {
   marks_.vacating = std::max(marks_.vacating, other.vacating);
   if (other.sole_source != 0)
     marks_.sole_source = other.sole_source;
-}
-
-past past::common_to(bucket_id bucket) const {
-  past result{marks_};
-  std::copy_if(summaries_.begin(), summaries_.end(), std::back_inserter(result.summaries_),
-               [bucket](const write_summary& x) { return x.bucket == bucket; });
-  return result;
 }
 
 void past::join(const past& other) {
@@ -140,12 +148,30 @@ void past::join(const past& other) {
     for (const auto& x : theirs.writes)
       mine.add(x);
   }
+  for (const auto& [from, theirs] : other.filters_)
+    filters_[from].join(theirs);
+}
+
+template <class Predicate>
+dot_clock past::filtered_rest(vnode_id where, Predicate passes) const {
+  const auto* x = find_value(parts_, where);
+  if (x == nullptr || x->rest.empty())
+    return {};
+  dot_clock result;
+  for (const auto& range : x->rest.ranges())
+    if (passes(filters_.at({where.bucket, range.replica})))
+      result.add(range);
+  return result;
+}
+
+dot_clock past::rest_of_key(vnode_id where, std::string_view key) const {
+  return filtered_rest(
+      where, [key](const key_filter& x) { return x.marks.may_have(mark_of(key)) && x.prefixes.may_have(key); });
 }
 
 dot_clock past::of_key(vnode_id where, std::string_view key) const {
   auto result = exactly_of_key(where, key);
-  if (auto found = parts_.find(where); found != parts_.end())
-    result.join(found->second.rest);
+  result.join(rest_of_key(where, key));
   return result;
 }
 
@@ -159,22 +185,38 @@ dot_clock past::exactly_of_key(vnode_id where, std::string_view key) const {
   return result;
 }
 
-past past::excerpt(vnode_id where, std::string_view key) const {
-  auto result = common_to(where.bucket);
-  auto found = parts_.find(where);
-  if (found == parts_.end())
-    return result;
-  const auto& all = found->second;
-  if (auto [first, end] = all.of_mark(mark_of(key)); first != end || !all.rest.empty())
-    result.parts_[where] = {{first, end}, all.rest, all.newest};
+template <class Predicate>
+past past::excerpt_with(vnode_id where, part entries, Predicate wanted) const {
+  past result{marks_};
+  for (const auto& x : summaries_)
+    if (x.bucket == where.bucket && wanted(x.keys))
+      result.summaries_.push_back({x.bucket, x.present, x.time});
+  if (!entries.rest.empty())
+    entries.newest = parts_.at(where).newest;
+  if (!entries.empty())
+    result.parts_.emplace(where, std::move(entries));
+  for (const auto& [from, has_rest] : result.origins())
+    result.filters_.emplace(from, key_filter::of_all_keys(has_rest));
   return result;
 }
 
-past past::excerpt(vnode_id where) const {
-  auto result = common_to(where.bucket);
-  if (auto found = parts_.find(where); found != parts_.end())
-    result.parts_.insert(*found);
-  return result;
+past past::excerpt(vnode_id where, std::string_view key) const {
+  part entries{{}, rest_of_key(where, key)};
+  if (const auto* all = find_value(parts_, where)) {
+    auto [first, end] = all->of_mark(mark_of(key));
+    entries.writes.assign(first, end);
+  }
+  return excerpt_with(where, std::move(entries), [key](const key_prefixes& x) { return x.may_have(key); });
+}
+
+past past::excerpt_of_prefix(vnode_id where, std::string_view prefix) const {
+  auto wanted = [prefix](const key_prefixes& x) { return x.may_have_prefix(prefix); };
+  part entries{{}, filtered_rest(where, [&wanted](const key_filter& x) { return wanted(x.prefixes); })};
+  if (const auto* all = find_value(parts_, where))
+    for (const auto& x : all->writes)
+      if (wanted(filters_.at({where.bucket, x.id.replica}).prefixes))
+        entries.writes.push_back(x);
+  return excerpt_with(where, std::move(entries), wanted);
 }
 
 dot_clock past::not_replaced_by(std::string_view object) const {
@@ -202,7 +244,8 @@ dot_clock past::of_partition(vnode_id where) const {
   return result;
 }
 
-void past::part::forget(timestamp settled, const dot_clock* everywhere) {
+bool past::part::forget(timestamp settled, const dot_clock* everywhere) {
+  std::pair before{writes.size(), rest.size()};
   erase_if(writes,
            [&](const write& w) { return w.time <= settled || (everywhere != nullptr && everywhere->contains(w.id)); });
   if (everywhere != nullptr)
@@ -211,16 +254,46 @@ void past::part::forget(timestamp settled, const dot_clock* everywhere) {
     rest = {};
   if (rest.empty())
     newest = 0;
+  return std::pair{writes.size(), rest.size()} != before;
+}
+
+past::origin_map past::origins() const {
+  origin_map result;
+  for (const auto& [where, x] : parts_) {
+    for (const auto& w : x.writes)
+      result.try_emplace({where.bucket, w.id.replica}, false);
+    for (const auto& range : x.rest.ranges())
+      result[{where.bucket, range.replica}] = true;
+  }
+  return result;
+}
+
+/// A filter cannot forget single keys. It starts afresh once all its writes are forgotten.
+void past::drop_unused_filters() {
+  auto used = origins();
+  erase_if(filters_, [&used](const auto& x) { return used.count(x.first) == 0; });
+  for (auto& [from, x] : filters_)
+    if (!used.at(from))
+      x.marks = {};
 }
 
 void past::drop_overwritten() {
   for (auto& [where, x] : parts_)
     x.drop_overwritten();
+  drop_unused_filters();
 }
 
 void past::drop_checks() {
   for (auto& [where, x] : parts_)
     x.drop_checks();
+}
+
+void past::drop_keys(bucket_id bucket, part& x) {
+  for (const auto& w : std::exchange(x.writes, {})) {
+    x.rest.add(w.id);
+    x.newest = std::max(x.newest, w.time);
+    filters_.at({bucket, w.id.replica}).marks.add(w.mark);
+  }
 }
 
 void past::shrink(size_t bytes_max) {
@@ -233,13 +306,29 @@ void past::shrink(size_t bytes_max) {
       return;
     for (auto& [where, x] : parts_)
       if (x.writes.size() > kept_max)
-        x.drop_keys();
+        drop_keys(where.bucket, x);
   }
   if (encode().size() <= bytes_max * 3 / 4) // Leave some room, or it would have to shrink again at once.
     return;
   auto time = newest();
   for (auto& [where, x] : parts_)
     x.add_rest(x.rest.gaps(), time);
+  shrink_filters(bytes_max);
+}
+
+/// The filters get most of the room that the dots leave. If the dots leave none, a few prefixes are still kept.
+void past::shrink_filters(size_t bytes_max) {
+  auto dots = encode_with({}).size();
+  auto limit = std::max(bytes_max - bytes_max / 16, dots + bytes_max / 64);
+  for (auto each = limit - dots + 1; each > 0 && encode().size() > limit;) {
+    each = each * 7 / 8;
+    for (auto& [from, x] : filters_) {
+      x.prefixes.shrink(each);
+      x.marks.shrink(each - std::min(each, x.prefixes.bytes()));
+    }
+    for (auto& x : summaries_)
+      x.keys.shrink(each);
+  }
 }
 
 size_t past::writes() const {

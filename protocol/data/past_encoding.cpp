@@ -11,7 +11,17 @@
 // Releases before message version 31 refuse a past that goes on after its partitions.
 // A write with a check (past::add_with_check) is two writes with one dot.
 // An age is the newest time minus the entry's time. A partition that has only a clock takes about ten bytes.
+//
+// The filters are a string of bits:
+//
+//   filters    16 bits: count of origins and summaries, modulo 2^16 | origins in order | prefixes of each summary
+//   origin     prefixes (key_prefixes.hpp) | 1 if marks follow | marks (mark_set.hpp)
+//
+// These bits are stored as further replica ids, above the largest one that an entry names. Releases before message
+// version 32 accept ids that no entry names, and drop them whenever they change a past. So they can read every past,
+// and never pass on a filter that lacks a key. Without filters, or with malformed ones, the entries count for all keys.
 #include "protocol/canonical.hpp"
+#include "protocol/data/bit_string.hpp"
 #include "protocol/data/past.hpp"
 
 #include <algorithm>
@@ -24,6 +34,30 @@ namespace {
 constexpr size_t id_bytes = 8;
 
 uint64_t number_of(vnode_id x) { return uint64_t{x.bucket} << 16 | x.partition; }
+
+constexpr size_t filter_count_bits = 16;
+
+/// The bits that each of `count` ids above `largest` can hold. Id i is largest + 1 + (i << width | bits), so they
+/// ascend.
+size_t filter_bits_per_id(replica_id largest, uint64_t count) {
+  auto values = (UINT64_MAX - largest) / count;
+  return values > 0 ? 63 - static_cast<size_t>(__builtin_clzll(values)) : 0;
+}
+
+/// Appends nothing if there is too little room above the last id, which is all but impossible for a random one.
+void append_filter_ids(std::vector<replica_id>& ids, const bit_string& filters) {
+  constexpr size_t width_min = 8;
+  auto largest = ids.empty() ? 0 : ids.back();
+  size_t count = 0, width = 63;
+  while (count * width < filters.size()) {
+    count = (filters.size() + width - 1) / width;
+    width = filter_bits_per_id(largest, count);
+    if (width < width_min)
+      return;
+  }
+  for (uint64_t i = 0; i < count; ++i)
+    ids.push_back(largest + 1 + (i << width | filters.at(i * width, width)));
+}
 
 } // namespace
 
@@ -46,11 +80,15 @@ public:
       require((step > 0 || i == 0) && step <= UINT32_MAX - at);
       at += step;
       vnode_id where{static_cast<bucket_id>(at >> 16), static_cast<partition_id>(at)};
-      into_ != nullptr ? add_part(where) : read_part(nullptr);
+      into_ != nullptr ? add_part(where) : read_part(where.bucket, nullptr);
     }
     if (in_.ok() && in_.left() > 0)
       read_marks_and_summaries();
-    return in_.finished() && has_newest_;
+    if (!in_.finished() || !has_newest_)
+      return false;
+    if (into_ != nullptr)
+      add_filters_and_summaries();
+    return true;
   }
   bool has_summaries() const { return has_summaries_; }
 
@@ -72,23 +110,51 @@ private:
               before < std::pair{bucket, present});
       before = {bucket, present};
       if (into_ != nullptr && in_.ok())
-        into_->add({static_cast<bucket_id>(bucket), node_set{present}, applied});
+        summaries_.push_back({static_cast<bucket_id>(bucket), node_set{present}, applied});
+    }
+  }
+
+  bit_string filter_bits() const {
+    replica_id largest = 0;
+    for (const auto& [from, has_rest] : origins_)
+      largest = std::max(largest, from.second);
+    auto end = ids_.size() / id_bytes, first = end;
+    while (first > 0 && id(first - 1) > largest)
+      --first;
+    bit_string bits;
+    for (auto i = first; i < end; ++i)
+      bits.append(id(i) - largest - 1, filter_bits_per_id(largest, end - first));
+    return bits;
+  }
+
+  void add_filters_and_summaries() {
+    auto bits = filter_bits();
+    bit_reader in{bits};
+    in.require(in.read(filter_count_bits) == static_cast<uint16_t>(origins_.size() + summaries_.size()));
+    for (const auto& [from, has_rest] : origins_) {
+      key_filter x{key_prefixes::decode(in), {}};
+      in.require(in.read(1) == (has_rest ? 1 : 0));
+      if (has_rest)
+        x.marks = mark_set::decode(in);
+      into_->filters_[from].join(in.ok() ? x : key_filter::of_all_keys(has_rest));
+    }
+    for (auto& x : summaries_) {
+      if (auto keys = key_prefixes::decode(in); in.ok())
+        x.keys = std::move(keys);
+      into_->add(std::move(x));
     }
   }
 
   void add_part(vnode_id where) {
     auto& x = into_->parts_.try_emplace(into_->parts_.end(), where)->second;
-    auto size = [&] {
-      // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): it takes the null test in read_part() to apply to x.
-      return changed_ != nullptr ? std::pair{x.writes.size(), x.rest.size()} : std::pair<size_t, uint64_t>{};
-    };
-    auto before = size();
-    read_part(&x);
-    if (changed_ != nullptr && size() != before)
+    auto before = x.writes.size();
+    read_part(where.bucket, &x);
+    // Known dots in `rest` can come with further keys.
+    if (changed_ != nullptr && (x.writes.size() != before || !x.rest.empty()))
       changed_->push_back(where);
   }
 
-  void read_part(part* x) {
+  void read_part(bucket_id bucket, part* x) {
     auto writes = number();
     write before{};
     for (uint64_t i = 0; i < writes && in_.ok(); ++i) {
@@ -96,8 +162,10 @@ private:
       write w{static_cast<uint32_t>(mark), {id(number()), number()}, time()}; // Braces evaluate from left to right.
       require(mark <= UINT32_MAX && valid(w.id) && (i == 0 || before < w));
       before = w;
-      if (x != nullptr && in_.ok())
+      if (x != nullptr && in_.ok()) {
         x->add(w);
+        origins_.try_emplace({bucket, w.id.replica}, false);
+      }
     }
     auto ranges = number();
     dot last;
@@ -109,8 +177,10 @@ private:
       require(valid(first) && from_one == (first.counter == 1) && more <= counter_max - first.counter &&
               dot{last.replica, last.counter + 1} < first);
       last = {first.replica, first.counter + more};
-      if (x != nullptr && in_.ok())
+      if (x != nullptr && in_.ok()) {
         x->rest.add(dot_range{first.replica, first.counter, last.counter});
+        origins_[{bucket, first.replica}] = true;
+      }
     }
     require(writes > 0 || ranges > 0);
     if (auto newest = ranges > 0 ? time() : 0; x != nullptr)
@@ -142,9 +212,31 @@ private:
   timestamp newest_ = 0;
   bool has_newest_ = false, has_summaries_ = false;
   std::string_view ids_;
+  origin_map origins_;                   // These are collected only for `into_`,
+  std::vector<write_summary> summaries_; // because their filters are read last.
 };
 
-std::string past::encode() const {
+/// Empty if no filter excludes any key.
+bit_string past::encode_filters() const {
+  bit_string out;
+  if (all_of(filters_, [](const auto& x) { return x.second.has_all_keys(); }) &&
+      all_of(summaries_, [](const write_summary& x) { return x.keys.has_all_keys(); }))
+    return out;
+  out.append(filters_.size() + summaries_.size(), filter_count_bits);
+  for (const auto& [from, x] : filters_) {
+    x.prefixes.encode(out);
+    out.append(x.marks.empty() ? 0 : 1, 1);
+    if (!x.marks.empty())
+      x.marks.encode(out);
+  }
+  for (const auto& x : summaries_)
+    x.keys.encode(out);
+  return out;
+}
+
+std::string past::encode() const { return encode_with(encode_filters()); }
+
+std::string past::encode_with(const bit_string& filters) const {
   std::string bytes;
   if (empty())
     return bytes;
@@ -166,8 +258,10 @@ std::string past::encode() const {
   auto time = newest();
   byte_writer out(bytes);
   out.u64(time);
-  out.varint(ids.size());
-  for (auto id : ids)
+  auto with_filters = ids;
+  append_filter_ids(with_filters, filters);
+  out.varint(with_filters.size());
+  for (auto id : with_filters)
     out.u64(id);
   out.varint(parts_.size());
   uint64_t before = 0;

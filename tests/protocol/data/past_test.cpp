@@ -55,11 +55,12 @@ TEST(Past, OfManyWritesKeepsTheDotsWithoutTheirKeys) {
     x.add(here, "k" + std::to_string(i), {5, 2 * i}, i);
   x.add(there, "k", {5, 1}, 1);
   EXPECT_TRUE(x.of_key(here, "other").empty()) << "not while there is room";
-  x.shrink(300);
+  x.shrink(380);
   for (uint64_t i = 1; i <= count; ++i)
     EXPECT_TRUE(x.of_key(here, "k" + std::to_string(i)).contains({5, 2 * i})) << "it may wait for more, never for less";
   EXPECT_TRUE(x.exactly_of_key(here, "k1").empty());
-  EXPECT_TRUE(x.of_key(there, "other").empty()) << "only where it has to";
+  EXPECT_TRUE(x.of_key(here, "other").empty());
+  EXPECT_EQ(x.exactly_of_key(there, "k"), dots({1})) << "only where it has to";
   EXPECT_EQ(x.newest(), count);
   x.forget(count);
   EXPECT_TRUE(x.empty());

@@ -55,11 +55,11 @@ TEST_F(Summaries, ReplaceOnlyWritesThatAllPresentOwnersHave) {
   EXPECT_TRUE(known.add(here, up_to(999), members({2}), 2000));
   EXPECT_FALSE(known.add(here, up_to(1000), members({1, 2}), 2000));
   known.summarize(seen);
-  EXPECT_LT(seen.encode().size(), 64U);
+  EXPECT_LT(seen.encode().size(), 128U);
   seen = past::decode(seen.encode()).value();
   EXPECT_EQ(seen.writes(), 1U);
-  EXPECT_EQ(seen.excerpt({0, 9}, "any").summaries().at(0).present, members({0, 1, 70}));
-  EXPECT_TRUE(seen.excerpt({1, 0}).empty());
+  EXPECT_EQ(seen.excerpt({0, 9}, "17").summaries().at(0).present, members({0, 1, 70}));
+  EXPECT_TRUE(seen.excerpt_of_prefix({1, 0}, "").empty());
   seen.forget(1999);
   EXPECT_TRUE(past::has_summaries(seen.encode()));
   seen.forget(2000);
