@@ -2,6 +2,8 @@
 
 #include "protocol/ring/slot.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -11,6 +13,21 @@ namespace crema::gateway::resp {
 namespace {
 
 protocol::causal::issuer issuer_of(const options& opts) { return {opts.cluster, opts.origin, opts.facts->founding()}; }
+
+resumed_session resume_one_session(const environment& env, std::string_view token) {
+  resumed_session result;
+  result.session = protocol::causal::session::resume(issuer_of(env.opts()), token, result.why);
+  if (!result.session)
+    return result;
+  const auto& view = env.view();
+  result.session->seen().keep_buckets([&view](bucket_id id) { return view.find_bucket(id) != nullptr; });
+  auto restored = env.facts().restored();
+  if (restored && restored->lacks(result.session->latest())) {
+    result = {std::nullopt, "the cluster was restored from an older copy, which may lack what this session has seen",
+              true};
+  }
+  return result;
+}
 
 } // namespace
 
@@ -165,13 +182,13 @@ void causal_session::given_before(uint64_t sequence) {
   rounds_ = 0;
 }
 
-void tell_seen(key_query& query, causal_session& session, const environment& env) {
+void tell_seen(key_query& query, causal_session& session, const environment& env, std::string_view prefix) {
   auto& seen = session.seen().seen();
   env.settle(seen);
   query.seen.latest = session.seen().latest();
   if (query.what == key_query::kind::remove)
     query.seen.past = session.seen().encoded_past();
-  query.seen.of_key = seen.excerpt({query.bucket, query.partition}).encode();
+  query.seen.of_key = seen.excerpt_of_prefix({query.bucket, query.partition}, prefix).encode();
 }
 
 std::string token_of(causal_session& session, environment& env) {
@@ -182,19 +199,21 @@ std::string token_of(causal_session& session, environment& env) {
   return token;
 }
 
-resumed_session resume_session(const environment& env, std::string_view token) {
-  resumed_session result;
-  result.session = protocol::causal::session::resume(issuer_of(env.opts()), token, result.why);
-  if (!result.session)
-    return result;
-  const auto& view = env.view();
-  result.session->seen().keep_buckets([&view](bucket_id id) { return view.find_bucket(id) != nullptr; });
-  auto restored = env.facts().restored();
-  if (restored && restored->lacks(result.session->latest())) {
-    result = {std::nullopt, "the cluster was restored from an older copy, which may lack what this session has seen",
-              true};
+resumed_session resume_session(const environment& env, const std::vector<std::string_view>& tokens) {
+  constexpr size_t tokens_max = 1024; // The connection's thread serves nobody else meanwhile.
+  if (tokens.size() == 1)
+    return resume_one_session(env, tokens.front());
+  if (tokens.size() > tokens_max)
+    return {std::nullopt, fmt::format("at most {} tokens can be merged at once", tokens_max)};
+  protocol::causal::session all;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    auto one = resume_one_session(env, tokens[i]);
+    if (!one.session)
+      return {std::nullopt, fmt::format("{} (token {} of {})", one.why, i + 1, tokens.size()), one.lost};
+    env.settle(one.session->seen()); // Outdated entries would only crowd out the keys of the others.
+    all.merge(*one.session);
   }
-  return result;
+  return {std::move(all), {}};
 }
 
 } // namespace crema::gateway::resp

@@ -88,8 +88,8 @@ private:
   std::pair<uint64_t, std::string> shared_past_; // The last command that wrote several keys, and the past of them all.
 };
 
-/// What a listing has to know of a session.
-void tell_seen(key_query& query, causal_session& session, const environment& env);
+/// What a listing has to know of a session. @param prefix the client is shown only keys that begin with it.
+void tell_seen(key_query& query, causal_session& session, const environment& env, std::string_view prefix = {});
 
 std::string token_of(causal_session& session, environment& env);
 
@@ -98,6 +98,7 @@ struct resumed_session {
   std::string why;   ///< There is none, in words.
   bool lost = false; ///< Since the cluster may lack what it has seen.
 };
-resumed_session resume_session(const environment& env, std::string_view token);
+/// Joins the sessions of all tokens. One bad token refuses them all.
+resumed_session resume_session(const environment& env, const std::vector<std::string_view>& tokens);
 
 } // namespace crema::gateway::resp

@@ -264,23 +264,27 @@ result<void> run_kv_quorum(call& c) {
 
 result<void> run_kv_session(call& c) {
   auto resumes = iequals(c.args[1], "resume");
+  auto merges = iequals(c.args[1], "merge");
   auto exports = iequals(c.args[1], "token");
-  if (!resumes && !exports && !iequals(c.args[1], "reset"))
+  if (!resumes && !merges && !exports && !iequals(c.args[1], "reset"))
     return fail("ERR unknown subcommand '" + std::string(c.args[1].substr(0, 128)) +
-                "' (allowed: TOKEN, RESUME or RESET)");
-  if (c.args.size() != (resumes ? 3 : 2))
+                "' (allowed: TOKEN, RESUME, MERGE or RESET)");
+  if (merges ? c.args.size() < 3 : c.args.size() != (resumes ? 3 : 2))
     return wrong_arity("kv.session|" + to_lower(c.args[1]));
   c.client.token_due = !exports;
   if (exports) {
     c.reply.bulk(token_of(c.client.session, c.env));
     return {};
   }
-  auto resumed = resumes ? resume_session(c.env, c.args[2]) : resumed_session{protocol::causal::session{}, {}};
+  auto resumed = resume_session(c.env, std::vector<std::string_view>(c.args.begin() + 2, c.args.end()));
   if (resumed.lost)
     return fail("CAUSALLOST " + resumed.why + ": begin a new one (KV.SESSION RESET)");
   if (!resumed.session)
     return fail("ERR invalid session token: " + resumed.why);
-  c.client.session.seen() = std::move(*resumed.session);
+  if (merges)
+    c.client.session.seen().merge(*resumed.session);
+  else
+    c.client.session.seen() = std::move(*resumed.session);
   c.reply.ok();
   return {};
 }
@@ -334,7 +338,7 @@ void add_kv_commands(command_table& table) {
     {"kv.quorum", -1, fast, {}, run_kv_quorum, "0.6.0",
      "Choose or show the quorums of this connection: [R n] [W n] [PR n] [PW n] | RESET"},
     {"kv.session", -2, fast | barrier | ends_work, {}, run_kv_session, "0.2.0",
-     "Export, import or reset the causal session: TOKEN | RESUME token | RESET"},
+     "Export, import, join or reset the causal session: TOKEN | RESUME token | MERGE token ... | RESET"},
   });
   // clang-format on
 }

@@ -72,15 +72,28 @@ std::optional<problem> read_level(const std::string& name, const std::string& te
   return std::nullopt;
 }
 
+/// The elements of all session headers. Empty ones are ignored (RFC 9110 §5.6.1).
+std::vector<std::string_view> session_tokens(const request& asked) {
+  std::vector<std::string_view> tokens;
+  for (auto [header, end] = asked.equal_range(session_header); header != end; ++header)
+    for (std::string_view rest{header->value().data(), header->value().size()}; !rest.empty();) {
+      auto element = rest.substr(0, rest.find(','));
+      rest.remove_prefix(std::min(element.size() + 1, rest.size()));
+      if (auto first = element.find_first_not_of(" \t"); first != std::string_view::npos)
+        tokens.push_back(element.substr(first, element.find_last_not_of(" \t") + 1 - first));
+    }
+  return tokens;
+}
+
 } // namespace
 
 std::variant<std::shared_ptr<data_service::told_session>, problem>
 data_service::session_of(const request& asked) const {
   auto session = std::make_shared<told_session>();
-  auto text = asked[session_header];
-  if (text.empty())
+  auto tokens = session_tokens(asked);
+  if (tokens.empty())
     return session;
-  auto resumed = resp::resume_session(env_, {text.data(), text.size()});
+  auto resumed = resp::resume_session(env_, tokens);
   if (!resumed.session)
     return make_problem(resumed.lost ? "session_lost" : "bad_parameter", "Crema-Session: " + resumed.why);
   session->seen.seen() = std::move(*resumed.session);

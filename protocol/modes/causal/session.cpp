@@ -36,6 +36,10 @@ void session::take(timestamp time, std::string_view encoded_past, std::vector<vn
   latest_ = std::max(latest_, time);
 }
 
+void session::merge(const session& other) {
+  take(other.latest_, planted(bug::merge_takes_only_time) ? std::string{} : other.seen_.encode());
+}
+
 void session::add(std::string_view encoded_past, std::vector<vnode_id>* changed) {
   constexpr tunable<size_t> pasts_between_compactions{16, 0,
                                                       2}; // Compacting after each reply would cost more than the read.

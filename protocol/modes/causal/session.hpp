@@ -26,8 +26,10 @@ public:
 
   /// What a reply says: the newest time that was seen, and the writes that others may lack. The session keeps a sole
   /// source only as long as every past with a time names it.
-  /// @param changed if not null, receives the partitions that gained a write.
+  /// @param changed if not null, receives the partitions that may have gained a write.
   void take(timestamp time, std::string_view encoded_past, std::vector<vnode_id>* changed = nullptr);
+  /// Makes this session depend on all that `other` has seen.
+  void merge(const session& other);
   /// The past that a write takes along, shrunk to `bytes_max`.
   std::string encoded_past();
   const past& seen() const { return seen_; }

@@ -53,6 +53,44 @@ TEST(Session, RefusesTokensThatAreDamagedOrForeignByName) {
   EXPECT_EQ(why_not("cs1!"), "not base64url without padding");
 }
 
+session with_marks(timestamp time, const session_marks& marks) {
+  session result;
+  result.take(time, past{marks}.encode());
+  return result;
+}
+
+TEST(Session, MergesWritesSummariesTimesAndEpochs) {
+  node_set present;
+  present.add(node_id{1});
+  past seen{{5, 0}};
+  seen.add({3, 2}, "other", {8, 1}, 85);
+  seen.add({3, present, 88});
+  session other;
+  other.take(90, seen.encode());
+  for (auto [into, from] : {std::pair{with_a_write(), other}, std::pair{other, with_a_write()}}) {
+    into.merge(from);
+    EXPECT_EQ(into.latest(), 90U);
+    EXPECT_EQ(into.seen().marks().vacating, 5U);
+    EXPECT_TRUE(into.seen().of_key({3, 1}, "k").contains({9, 4}));
+    EXPECT_TRUE(into.seen().of_key({3, 2}, "other").contains({8, 1}));
+    EXPECT_EQ(into.seen().summaries().size(), 1U);
+  }
+}
+
+TEST(Session, KeepsASoleSourceInAMergeOnlyIfBothPartsHaveSeenNoOther) {
+  auto source_of = [](session into, const session& from) {
+    into.merge(from);
+    return into.seen().marks().sole_source;
+  };
+  auto at_seven = with_marks(10, {0, 7});
+  EXPECT_EQ(source_of(at_seven, with_marks(20, {0, 7})), 7U);
+  EXPECT_EQ(source_of(at_seven, {}), 7U);
+  EXPECT_EQ(source_of({}, at_seven), 7U);
+  EXPECT_EQ(source_of(at_seven, with_marks(20, {0, 8})), 0U);
+  EXPECT_EQ(source_of(at_seven, with_marks(5, {})), 0U);
+  EXPECT_EQ(source_of(with_marks(5, {}), at_seven), 0U);
+}
+
 TEST(Session, StaysSmall) {
   session x;
   for (uint64_t i = 1; i < 5000; ++i) {
