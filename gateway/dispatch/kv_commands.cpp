@@ -22,23 +22,6 @@ vnode_id vnode_of(const call& c) {
   return {c.client.bucket().id, protocol::partition_of(c.args[1], c.env.opts().partitions)};
 }
 
-result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const quorum_choice::option& which,
-                                           std::string_view text) {
-  auto option = to_upper(which.name);
-  auto level = which.parse(text);
-  if (!level)
-    return fail("ERR " + option + " is one, quorum, all, local or a number from " + (which.counts_owners ? "0" : "1") +
-                " up");
-  if (bucket.has_primaries()) // KV.QUORUM then chooses for the buckets that are selected later.
-    return *level;
-  if (level->is_local() && bucket.zones.n_per_zone == 0)
-    return fail("ERR " + option + " local needs replicas in each zone: bucket '" + bucket.name + "' has no n_per_zone");
-  if (auto most = std::min(bucket.n, protocol::copies_max); !level->resolve(most, 1))
-    return fail("ERR " + option + " is larger than the " + std::to_string(most) + " replicas of bucket '" +
-                bucket.name + "'");
-  return *level;
-}
-
 /// @param option in capitals.
 result<void> apply_option(const call& c, const std::string& option, std::string_view value, client_request& request) {
   auto is_get = request.what == client_request::kind::get;
@@ -290,6 +273,23 @@ result<void> run_kv_session(call& c) {
 }
 
 } // namespace
+
+result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const quorum_choice::option& which,
+                                           std::string_view text) {
+  auto option = to_upper(which.name);
+  auto level = which.parse(text);
+  if (!level)
+    return fail("ERR " + option + " is one, quorum, all, local or a number from " + (which.counts_owners ? "0" : "1") +
+                " up");
+  if (bucket.has_primaries()) // KV.QUORUM then chooses for the buckets that are selected later.
+    return *level;
+  if (level->is_local() && bucket.zones.n_per_zone == 0)
+    return fail("ERR " + option + " local needs replicas in each zone: bucket '" + bucket.name + "' has no n_per_zone");
+  if (auto most = std::min(bucket.n, protocol::copies_max); !level->resolve(most, 1))
+    return fail("ERR " + option + " is larger than the " + std::to_string(most) + " replicas of bucket '" +
+                bucket.name + "'");
+  return *level;
+}
 
 result<void> read_key(call& c, std::string_view key, read_extent extent,
                       std::function<void(writer&, const key_result&)> write) {

@@ -8,6 +8,10 @@
 
 namespace crema::gateway::resp {
 
+/// Parses the value of R, W, PR or PW. Fails if an eventual or causal bucket cannot have that quorum.
+result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const quorum_choice::option& which,
+                                           std::string_view text);
+
 /// `string` is the value of a string, and the metadata of a collection.
 enum class read_extent : uint8_t { metadata, string, everything };
 

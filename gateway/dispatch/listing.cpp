@@ -3,6 +3,7 @@
 #include "base/glob.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
+#include "gateway/dispatch/kv_commands.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -136,6 +137,9 @@ result<void> apply_scan_options(const call& c, const commands::listing_options& 
   scan.scope = {std::string{options.group.value_or("")}, options.reachable};
   if (auto why = options.group ? c.client.view().check_group(*options.group) : ""; !why.empty())
     return fail("ERR " + why);
+  for (auto [name, text] : {std::pair{"r", options.r}, {"pr", options.pr}})
+    if (text)
+      CREMA_CHECK(choose_read_quorum(scan, c.client.bucket(), name, *text));
   if (!scan.start_at(options.cursor))
     return fail("ERR invalid cursor");
   return {};
@@ -241,13 +245,23 @@ result<void> list_keys(call& c) {
 
 result<void> scan_all_owners(call& c) {
   CREMA_TRY(auto options, find_command("scan")->run.data->as_listing({c.args, 1}));
-  if (options.type) // Owners list no types.
+  if (options.type || options.r || options.pr) // Owners list no types, and all of them are asked.
     return syntax_error();
   key_scan scan{c.client.bucket(), c.env.opts().partitions, key_scan::kind::scan};
   scan.pattern = options.pattern;
   CREMA_CHECK(apply_scan_options(c, options, scan));
   scan.scope.all_owners = true;
   run_scan(c, std::move(scan));
+  return {};
+}
+
+result<void> choose_read_quorum(key_scan& scan, const protocol::bucket& bucket, std::string_view name,
+                                std::string_view text) {
+  if (bucket.has_primaries())
+    return fail("ERR " + to_upper(name) + " needs an eventual or causal bucket: bucket '" + bucket.name +
+                "' is strong");
+  const auto& which = *quorum_choice::option_named(name, false);
+  CREMA_TRY((which.counts_owners ? scan.read_owners : scan.read), parse_level(bucket, which, text));
   return {};
 }
 

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include <charconv>
+#include <cstring>
 #include <utility>
 
 namespace crema::gateway::http {
@@ -163,9 +164,13 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user_ptr& who) {
       return wrong("limit=" + value.substr(0, 64) + " (allowed: a number from 1 up)");
     else if (name == "cursor" && !(read_number(value, cursor) && walk.start_at(cursor)))
       return wrong("the cursor is none that a listing of this bucket has told");
-    else if (name != "limit" && name != "cursor")
+    else if (auto chosen =
+                 name == "r" || name == "pr" ? resp::choose_read_quorum(walk, *bucket, name, value) : result<void>{};
+             !chosen)
+      return wrong(name + "=" + value.substr(0, 64) + ": " + chosen.error().text.substr(std::strlen("ERR ")));
+    else if (name != "limit" && name != "cursor" && name != "r" && name != "pr")
       return wrong("unknown parameter '" + name.substr(0, 64) +
-                   "' (allowed: match, type, limit, cursor, group, reachable)");
+                   "' (allowed: match, type, limit, cursor, group, reachable, r, pr)");
   }
   auto session = session_of(asked);
   if (auto* x = std::get_if<problem>(&session))
