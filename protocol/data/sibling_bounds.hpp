@@ -4,6 +4,7 @@
 
 #include "base/tunable.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/data/past.hpp"
 
 namespace crema::protocol {
 
@@ -27,8 +28,15 @@ struct sibling_split {
   }
 };
 
+/// True if a read of `stored` would show nothing new to a client with this context: no sibling, and no remove that its
+/// session would have to depend on. Such a client may have the context of that read.
+inline bool has_seen_all(const siblings_view& stored, const dot_clock& context, vnode_id where, std::string_view key) {
+  auto dependencies = past::decode(stored.past);
+  return sibling_split{stored, context}.kept == 0 && dependencies && context.covers(dependencies->of_key(where, key));
+}
+
 /// Each write adds its dot to the context that it returns, and the writes of other keys leave a gap before that dot.
-/// Beyond this many gaps, a dot source closes them if the write replaces all siblings.
+/// Beyond this many gaps, a dot source closes them if the writer has_seen_all().
 constexpr tunable<size_t> context_gaps_closed{16, 0, 2};
 /// Beyond this many gaps, each write returns a context that lacks the oldest run of dots.
 constexpr size_t context_gaps_max = 128;

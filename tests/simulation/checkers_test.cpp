@@ -213,6 +213,16 @@ TEST_F(Checkers, FindAContextThatLacksWhatWasShown) {
   EXPECT_EQ(finding(), "contexts are exact");
 }
 
+TEST_F(Checkers, FindAWriteThatReplacesAValueBeyondItsContext) {
+  put(1, 1, "c0-1");
+  put(1, 2, "c1-1");
+  put(1, 3, "c0-2", clock({1}));
+  auto at = writes[{vnode(1), dot{7, 3}}].at;
+  named(1, 3, "c0-2", clock({1, 2}));
+  writes[{vnode(1), dot{7, 3}}].at = at;
+  EXPECT_EQ(finding(), "writes are what was asked for");
+}
+
 TEST_F(Checkers, FindAWriteWhoseContextWasLost) {
   put(1, 1, "c0-1");
   put(1, 2, "c0-2", clock({1}));

@@ -109,8 +109,7 @@ result<void> eventual_rules::check_siblings(const replica_op& op, const held_vno
   if (!op.remove && split.replaced == 0 && split.kept == siblings_warn) // Warns once as the number grows.
     context_.env().log->warn("bucket {}: a put adds to a key with {} siblings",
                              context_.ring().find_bucket(op.bucket)->name, split.kept);
-  // A read here would show the writer no value that it has not seen, so it may have the context of such a read.
-  if (split.kept == 0 && context.count_gaps() > protocol::context_gaps_closed())
+  if (context.count_gaps() > protocol::context_gaps_closed() && protocol::has_seen_all(*object, context, at.id, op.key))
     context.join(at.clock_without(context_.objects().logged()));
   return {};
 }

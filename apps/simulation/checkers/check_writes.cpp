@@ -30,7 +30,8 @@ void check_read_first(const evidence& e, const key_model& k, findings& out) {
   }
 }
 
-/// The reply to a write in a siblings bucket says: what you had seen, and your write.
+/// The reply to a write in a siblings bucket has the request's context and the write, and claims nothing that the write
+/// has not replaced.
 void check_write_contexts(const evidence& e, const key_model& k, findings& out) {
   for (const auto& a : k.acknowledged) {
     const auto& op = e.operations[a.operation];
@@ -38,7 +39,9 @@ void check_write_contexts(const evidence& e, const key_model& k, findings& out) 
       continue;
     auto expected = *op.request.context;
     expected.add(k.writes[a.write].id);
-    if (expected != op.context)
+    auto allowed = expected;
+    allowed.join(k.writes[a.write].replaces);
+    if (!op.context.covers(expected) || !allowed.covers(op.context))
       out.push_back(
           {"contexts are exact",
            fmt::format("{}: the reply's context is not the request's and the new write", describe(op, e.cluster)),

@@ -123,8 +123,8 @@ void model::decode(const evidence& e, findings& out) {
 
 namespace {
 
-/// Did the write get the context that its request had, whole and nothing else?
-bool has_context_of(const operation& op, const write_record& w) {
+/// True if the write replaces all of its request's context, and beyond that no value that was still there.
+bool has_context_of(const key_model& k, const operation& op, const write_record& w) {
   protocol::dot_clock asked = op.request.context.value_or(protocol::dot_clock{});
   if (op.request.read_first && !op.request.context) {
     if (op.result != outcome::ok)
@@ -138,7 +138,12 @@ bool has_context_of(const operation& op, const write_record& w) {
     later.add(protocol::dot_range{w.id.replica, w.id.counter, protocol::counter_max});
     asked.subtract(later);
   }
-  return asked == w.replaces;
+  auto is_unseen_value = [&](const write_record& x) {
+    auto is_earlier = [&](size_t j) { return k.writes[j].id != w.id && k.writes[j].at <= w.at; };
+    return w.replaces.contains(x.id) && !asked.contains(x.id) && !x.remove && !x.closed && x.expires_at == 0 &&
+           none_of(x.replaced_by, is_earlier);
+  };
+  return w.replaces.covers(asked) && none_of(k.writes, is_unseen_value);
 }
 
 uint64_t milliseconds_of(sim_time t) {
@@ -146,7 +151,8 @@ uint64_t milliseconds_of(sim_time t) {
 }
 
 /// What is wrong with the write as the answer to the request; empty: nothing.
-std::string difference(const operation& op, const write_record& w, conflict_rule rule, bool clocks_right) {
+std::string difference(const key_model& k, const operation& op, const write_record& w, conflict_rule rule,
+                       bool clocks_right) {
   if (op.result == outcome::not_done)
     return fmt::format("the request was refused ({}), and yet it was written", to_string(op.status));
   if (w.at < op.invoked)
@@ -159,8 +165,8 @@ std::string difference(const operation& op, const write_record& w, conflict_rule
   if (w.expires_at != 0 && clocks_right && (begins < op.wall_invoked || begins > latest))
     return fmt::format("it was to live for {} ms and expires {} ms after the request", op.request.ttl_ms,
                        static_cast<int64_t>(w.expires_at - op.wall_invoked));
-  if (rule == conflict_rule::siblings && !has_context_of(op, w))
-    return fmt::format("it replaces {} dots, and not exactly those of its context", w.replaces.size());
+  if (rule == conflict_rule::siblings && !has_context_of(k, op, w))
+    return "it leaves out a part of its context, or replaces a value that its client has not seen";
   return {};
 }
 
@@ -177,7 +183,7 @@ bool may_be_of(const evidence& e, const key_model& k, const operation& op, const
     return false;
   if (e.bucket(k.bucket).conflict == conflict_rule::lww)
     return true;
-  return (op.result != outcome::ok || op.context.contains(w.id)) && has_context_of(op, w);
+  return (op.result != outcome::ok || op.context.contains(w.id)) && has_context_of(k, op, w);
 }
 
 namespace {
@@ -212,7 +218,7 @@ void model::assign(const evidence& e, key_model& k, findings& out) {
                                  name_of(k.writes[earlier->second], e), name_of(w, e)),
                      w.at});
     earlier->second = i;
-    auto wrong = difference(e.operations[op], w, rule, e.faults.jumps.empty());
+    auto wrong = difference(k, e.operations[op], w, rule, e.faults.jumps.empty());
     if (!wrong.empty())
       out.push_back({"writes are what was asked for",
                      fmt::format("{} became {}: {}", describe(e.operations[op], e.cluster), name_of(w, e), wrong),
