@@ -46,7 +46,7 @@ enum : uint64_t {
   returns_values = 1ULL << 18, ///< The reply is the stored value of each key.
   puts_pairs = 1ULL << 19,     ///< The arguments are keys and the values to store. Options follow counted keys.
   removes = 1ULL << 20,        ///< Removes its keys and counts those that existed.
-  expiry_only = 1ULL << 21,    ///< Changes only the expiry of its key, which last-write-wins buckets can do.
+  expiry_only = 1ULL << 21,    ///< Changes the expiry of its key or removes it, which every bucket can do.
   metadata_only = 1ULL << 22,  ///< Needs only the type, length and expiry of its keys.
   reads_time = 1ULL << 23,     ///< The reply tells of an expiry or of uses, so only the primary may answer.
   may_be_slow = 1ULL << 24,    ///< Runs off the thread that serves other clients.

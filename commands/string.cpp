@@ -406,7 +406,7 @@ void add_string_commands(data_table& table) {
      on_string(effect::adds)},
     {"get", 2, readonly | fast | returns_values | explainable, key(1, read_value), get, "1.0.0",
      "Get the value of a key"},
-    {"getdel", 2, write | fast, key(1, read_write | accesses | deletes), getdel, "6.2.0",
+    {"getdel", 2, write | fast | expiry_only, key(1, read_write | accesses | deletes), getdel, "6.2.0",
      "Get a value and delete the key", on_string(effect::replaces)},
     {"getex", -2, write | fast | expiry_only, key(1, modify), getex, "6.2.0", "Get a value and set its expiry",
      on_string(effect::expires)},

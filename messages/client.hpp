@@ -48,7 +48,7 @@ struct client_request {
     remove,
     explain, ///< Reports the placement of the key, and runs nothing.
     run,     ///< In a strong or crdt bucket: the commands in `value` (protocol/modes/strong/request.hpp).
-    /// In an eventual bucket with last-write-wins: the command in `value`, which changes only the key's expiry.
+    /// With last-write-wins or siblings: the command in `value`, which changes the key's expiry or removes the key.
     /// In a crdt bucket: the same as `run`.
     amend,
   };
@@ -73,6 +73,7 @@ struct client_request {
   /// every bucket the reply then says whether a value `existed`.
   bool read_first = false;
   bool precedes_write = false; ///< get: its command writes afterwards, so `write` bounds it like the read of a write.
+  bool keeps_expiry = false;   ///< put with `read_first`: the value takes the expiry of the newest value that was read.
   bool sizes_only = false;     ///< get: return the sizes of the values without their bytes.
   bool read_only = false;      ///< run: a backup may answer with a follower read.
   bool crosses = false;        ///< run: its keys may be in several partitions, which rules out a follower read.

@@ -37,7 +37,8 @@ struct replica_op {
     /// can answer. Since version 15.
     follower_read = 7,
     /// As `put`, but `data` is the register that was read, whose value is to have another expiry. If that value has
-    /// been replaced, the answer is what the key holds now. Since version 16.
+    /// been replaced, the answer is what the key holds now, and it is empty if the value is gone. Since version 16.
+    /// Since version 32, `data` can be siblings, and `remove` asks for a tombstone in place of the register.
     amend = 8,
     /// Start no write of the key for `ttl_ms` (actors/replica/paused_keys.hpp). Not answered. Since version 17.
     pause = 9,

@@ -64,7 +64,7 @@ bool op_layout(Io& io, Op& x) {
       io(expires_at);
     if (io.since(first_with_modes))
       io(past);
-    if (what == kind::put)
+    if (what == kind::put || io.since(first_with_amending_tombstones))
       io.flag(0x10, remove);
     if (what == kind::put && sends_contexts && io.flag(0x20, has_context))
       io(context);

@@ -67,6 +67,7 @@ constexpr uint16_t first_with_partial_vacating = 32, first_with_damaged_vnodes =
 constexpr uint16_t first_with_message_pieces = 32;
 constexpr uint16_t first_with_confirmed_copies = 32, first_with_roll_calls = 32;
 constexpr uint16_t first_with_sloppy_listings = 32;
+constexpr uint16_t first_with_sibling_amendments = 32, first_with_amending_tombstones = 32;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -120,6 +120,9 @@ namespace crema::protocol {
   BUG(delta_without_cause) \
   BUG(amendment_new) \
   BUG(amends_replaced) \
+  BUG(stale_copy_overrules) \
+  BUG(amendment_revives_sibling) \
+  BUG(renewal_not_awaited) \
   BUG(horizon_hasty) \
   BUG(clocks_not_compared) \
   BUG(tail_not_awaited) \

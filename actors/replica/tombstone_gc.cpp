@@ -1,5 +1,6 @@
 #include "actors/replica/tombstone_gc.hpp"
 
+#include "protocol/planted.hpp"
 #include "protocol/sync/log_trim.hpp"
 
 #include <algorithm>
@@ -114,7 +115,10 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
                            size_t due_entries_max, const answer_fn& answer) {
   commit_.write_now(answer); // The reads below must see every pending write.
   auto id = at.node.id();
-  auto expired = std::min(all.expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
+  // A sibling that is removed here counts as replaced everywhere, so it waits for amendments that may be on their way.
+  auto waits = at.node.rule() == conflict_rule::siblings && !protocol::planted(protocol::bug::renewal_not_awaited);
+  auto expired_ms = waits ? task.expired_ms : all.expired_ms;
+  auto expired = std::min(expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
   std::vector<storage::store::due_entry> due_entries;
   auto only_pasts = !at.has_due_entries; // They stay until they are settled, whatever time it is.
   auto until = only_pasts ? all.settled : std::max({task.horizon, from_micros(expired), all.settled});
@@ -167,7 +171,7 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
       what =
           clean_convergent(at, g, *stored.object, {task.horizon, all.settled, task.expired_ms, all.expired_ms}, answer);
     else if (stored.object)
-      what = at.node.clean(*stored.object, g.due, task.horizon, all.expired_ms, all.settled);
+      what = at.node.clean(*stored.object, g.due, task.horizon, expired_ms, all.settled);
     constexpr size_t large_bytes = 4 << 10;
     if (!what.erase && what.replace && what.replace->size() >= large_bytes &&
         env_->shared->disks.own() >= protocol::disk_level::full)

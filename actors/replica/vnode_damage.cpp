@@ -23,7 +23,7 @@ bool shows_write(std::string_view object, const dot& d) {
     return any_of(writes, [&d](auto& x) { return x.first == d; });
   }
   auto x = protocol::view_siblings(object).value_or(protocol::siblings_view{});
-  return x.seen.contains(d) || any_of(x.siblings, [&d](auto& s) { return s.id == d; });
+  return x.seen.contains(d) || any_of(x.siblings, [&d](auto& s) { return s.id == d || s.amended_by.id == d; });
 }
 
 } // namespace

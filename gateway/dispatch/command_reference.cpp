@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view reference_introduction = R"(# Commands
 
 This page is the output of `crema commands`. It lists every command that a node serves; any other command gets `ERR unknown command`.
-The column "Buckets" names the modes in which a command works. "LWW" means an eventual bucket whose conflict rule is last-write-wins.
+The column "Buckets" names the modes in which a command works.
 "crdt" means an eventual or causal bucket with `"conflict": "crdt"`. It refuses conditions on values, `STORE`, and the patterns of `SORT`.
 [Differences from Redis](differences.md) describes where commands differ, and
 [the KV commands](kv-commands.md) describes crema's own commands in full.
@@ -21,7 +21,7 @@ std::string_view modes_of(const command& x) {
     return x.has(flag::converges) ? "strong, crdt" : "strong";
   if (x.has(flag::quorum_only))
     return "eventual, causal";
-  return x.has(flag::expiry_only) ? "strong, crdt, LWW" : "all";
+  return "all";
 }
 
 std::string with_bars_as(std::string_view text, std::string_view replacement) {

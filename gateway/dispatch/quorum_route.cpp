@@ -35,21 +35,25 @@ client_request quorum_request(request_kind what, const protocol::bucket& bucket,
   return request;
 }
 
-result<void> check_unconditional(const call& c, const commands::put_options& options) {
+/// A put without its key and value.
+result<client_request> put_request(const call& c, commands::put_options options) {
+  auto request = quorum_request(request_kind::put, c.client.bucket());
+  request.keeps_expiry = std::exchange(options.keeps_expiry, false);
   if (auto option = options.conditional_option(); !option.empty())
     return needs_strong_bucket(to_upper(c.spec.name) + " with " + std::string{option});
-  return {};
+  request.read_first = request.read_first || request.keeps_expiry;
+  request.ttl_ms = options.lives.ttl_ms;
+  request.expires_at = options.lives.expires_at;
+  return request;
 }
 
 result<void> quorum_put(call& c) {
   CREMA_TRY(auto options, c.spec.run.data->as_put({c.args, 2}, c.args.size() > 3 ? c.env.now_ms() : 0));
-  CREMA_CHECK(check_unconditional(c, options));
+  CREMA_TRY(auto request, put_request(c, options));
   CREMA_CHECK(check_key(c.args[1]));
   CREMA_CHECK(check_value(options.value));
-  auto request = quorum_request(request_kind::put, c.client.bucket(), c.args[1]);
+  request.key = c.args[1];
   request.value = options.value;
-  request.ttl_ms = options.lives.ttl_ms;
-  request.expires_at = options.lives.expires_at;
   c.requests.ask(c, std::move(request), reply_ok());
   return {};
 }
@@ -58,9 +62,7 @@ result<void> quorum_put_pairs(call& c) {
   auto each = quorum_request(request_kind::put, c.client.bucket());
   if (c.spec.keys.begin()->counted) {
     CREMA_TRY(auto options, commands::parse_counted_pairs({c.args, 1}, c.env.now_ms()));
-    CREMA_CHECK(check_unconditional(c, options));
-    each.ttl_ms = options.lives.ttl_ms;
-    each.expires_at = options.lives.expires_at;
+    CREMA_TRY(each, put_request(c, options));
   } else if (c.args.size() % 2 == 0) {
     return wrong_arity(c.spec.name);
   }
@@ -81,10 +83,8 @@ result<void> quorum_remove(call& c) {
   return {};
 }
 
-/// The coordinator runs the command on the value that it reads, and writes that value again with the new expiry.
+/// The coordinator runs the command on the values that it reads, and amends or removes exactly those.
 result<void> update_expiry(call& c) {
-  if (has_siblings(c.client.bucket()) || c.client.via().has_sessions())
-    return needs_strong_bucket(to_upper(c.spec.name), ", or an eventual one with last-write-wins or convergent types");
   CREMA_CHECK(check_key(c.args[1]));
   auto request = quorum_request(request_kind::amend, c.client.bucket(), c.args[1]);
   request.value = protocol::strong::encode_command(c.args);

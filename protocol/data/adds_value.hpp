@@ -14,7 +14,7 @@ inline bool adds_value(std::string_view object) {
   if (convergent::is_object(object))
     return convergent::adds_content(object);
   auto x = view_siblings(object);
-  return x && !x->siblings.empty();
+  return x && any_of(x->siblings, [](const sibling_view& s) { return !s.is_amended(); });
 }
 
 } // namespace crema::protocol

@@ -11,16 +11,36 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace crema::protocol {
 
 namespace {
 
-/// The delta behind a dot never changes. Should a broken peer send another one under the same dot, all replicas still
-/// have to agree on which of the two they keep.
+/// Of two forms of one sibling, the later amendment wins. The delta behind a dot never changes. Should a broken peer
+/// send another one under the same dot, all replicas still have to agree on which of the two they keep.
 template <class Bytes>
 bool later(const basic_sibling<Bytes>& a, const basic_sibling<Bytes>& b) {
-  return std::tie(a.time, a.expires_at, a.value) > std::tie(b.time, b.expires_at, b.value);
+  return std::tie(b.amended_by, b.time, b.expires_at, b.value) < std::tie(a.amended_by, a.time, a.expires_at, a.value);
+}
+
+/// The first sibling of a sorted list whose dot is not below `id`.
+template <class Bytes>
+auto sibling_from(std::vector<basic_sibling<Bytes>>& all, const dot& id) {
+  return std::partition_point(all.begin(), all.end(), [&id](const auto& s) { return s.id < id; });
+}
+
+/// Applies an amendment to its sibling. Without that sibling the object keeps it, unless it has seen the sibling's dot.
+template <class Bytes>
+void join_amendment(basic_siblings<Bytes>& into, const basic_sibling<Bytes>& amendment) {
+  for (auto* list : {&into.siblings, &into.amendments})
+    if (auto at = sibling_from(*list, amendment.id); at != list->end() && at->id == amendment.id) {
+      if (later(amendment, *at))
+        *at = amendment;
+      return;
+    }
+  if (!into.seen.contains(amendment.id))
+    into.amendments.insert(sibling_from(into.amendments, amendment.id), amendment);
 }
 
 /// One walk over two lists sorted by dot.
@@ -50,6 +70,10 @@ void join_siblings(basic_siblings<Bytes>& into, const basic_siblings<Bytes>& fro
   }
   into.siblings = std::move(joined);
   into.seen.join(from.seen);
+  for (const auto& x : std::exchange(into.amendments, {}))
+    join_amendment(into, x);
+  for (const auto& x : from.amendments)
+    join_amendment(into, x);
   if (!from.past.empty())
     into.past = join_pasts(into.past, from.past);
 }
@@ -60,8 +84,8 @@ uint64_t digest(const basic_siblings<Bytes>& x) {
     return 0;
   uint64_t hash = 0;
   for (const auto& s : x.siblings) {
-    const uint64_t words[] = {s.id.replica, s.id.counter};
-    hash = XXH3_64bits_withSeed(words, sizeof(words), hash);
+    const uint64_t words[] = {s.id.replica, s.id.counter, s.amended_by.id.replica, s.amended_by.id.counter};
+    hash = XXH3_64bits_withSeed(words, s.is_amended() ? sizeof(words) : sizeof(words) / 2, hash);
   }
   return not_zero(hash);
 }
@@ -75,6 +99,8 @@ bool wins(const lww_view& a, const lww_view& b) {
     auto x = a.place(), y = b.place();
     if (x < y || y < x)
       return y < x;
+    if (a.tombstone != b.tombstone)
+      return a.tombstone;
   }
   return std::tie(a.time, a.id) > std::tie(b.time, b.id);
 }
@@ -133,6 +159,7 @@ void strip(siblings_object& object, const dot_clock& clock) { object.seen.subtra
 
 siblings_object expand(siblings_object object, const dot_clock& clock) {
   object.seen.join(clock);
+  object.amendments.clear();
   return object;
 }
 
@@ -141,7 +168,11 @@ siblings_object without_known(siblings_object expanded, const dot_clock& mine) {
   if (!planted(bug::page_replaces_itself))
     for (const auto& s : expanded.siblings)
       expanded.seen.remove(s.id);
-  auto known = [&](const sibling& s) { return mine.contains(s.id); };
+  auto known = [&](const sibling& s) {
+    return mine.contains(planted(bug::amendment_revives_sibling) ? s.last_write().id : s.id);
+  };
+  std::copy_if(expanded.siblings.begin(), expanded.siblings.end(), std::back_inserter(expanded.amendments),
+               [&](const sibling& s) { return known(s) && !mine.contains(s.last_write().id); });
   erase_if(expanded.siblings, known);
   return expanded;
 }
@@ -156,7 +187,7 @@ timestamp newest_time(std::string_view object) {
   timestamp newest = 0;
   if (auto x = view_siblings(object))
     for (const auto& s : x->siblings)
-      newest = std::max(newest, s.time);
+      newest = std::max(newest, s.last_write().time);
   return newest;
 }
 
@@ -168,8 +199,11 @@ std::vector<std::pair<dot, timestamp>> writes_in(std::string_view object) {
     for (const auto& x : convergent::causes_of(object).latest)
       result.emplace_back(x.id, x.time);
   if (auto x = view_siblings(object))
-    for (const auto& s : x->siblings)
+    for (const auto& s : x->siblings) {
       result.emplace_back(s.id, s.time);
+      if (s.is_amended())
+        result.emplace_back(s.amended_by.id, s.amended_by.time);
+    }
   return result;
 }
 
@@ -179,7 +213,8 @@ bool is_covered(std::string_view object, const dot_clock& clock) {
   if (convergent::is_object(object))
     return clock.covers(convergent::causes_of(object).needed_before());
   auto x = view_siblings(object);
-  return !x || all_of(x->siblings, [&clock](const sibling_view& s) { return clock.contains(s.id); });
+  auto is_known = [&clock](const sibling_view& s) { return clock.contains(s.id) && clock.contains(s.last_write().id); };
+  return !x || all_of(x->siblings, is_known);
 }
 
 uint64_t digest_lww(const std::optional<lww_view>& x) {

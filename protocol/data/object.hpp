@@ -41,7 +41,8 @@ struct lww_view {
   std::string_view value;
   std::string_view past{}; ///< The writer's causal dependencies, encoded (past.hpp). Only with sessions.
   /// EXPIRE and its relatives write a value again with another expiry. Such an amendment keeps the position of the
-  /// original write, so that any write that replaces the value also replaces it. Time 0: this is no amendment.
+  /// original write, so that any write that replaces the value also replaces it. GETDEL writes a tombstone at that
+  /// position, which removes only that value. Time 0: this is no amendment.
   write_place amends{};
   /// In strong buckets: the value is the head of a collection of this commands::value_type.
   std::optional<uint8_t> head_type{};
@@ -56,8 +57,16 @@ struct basic_sibling {
   timestamp time = 0;
   expiry_ms expires_at = 0;
   Bytes value;
+  /// The amendment that has set `expires_at`. The sibling keeps its own dot and time, so a context that was read before
+  /// the amendment still replaces it. Time 0: the sibling has the expiry that it was written with.
+  write_place amended_by{};
+
+  bool is_amended() const { return amended_by.time != 0; }
+  /// The write that gave the sibling its present form.
+  write_place last_write() const { return is_amended() ? amended_by : write_place{time, id}; }
   friend bool operator==(const basic_sibling& a, const basic_sibling& b) {
-    return a.id == b.id && a.time == b.time && a.expires_at == b.expires_at && a.value == b.value;
+    return a.id == b.id && a.time == b.time && a.expires_at == b.expires_at && a.value == b.value &&
+           a.amended_by.time == b.amended_by.time && a.amended_by.id == b.amended_by.id;
   }
 };
 
@@ -69,9 +78,13 @@ struct basic_siblings {
   dot_clock seen;
   /// With sessions only, encoded (past.hpp): the writers' dependencies, and the removes that some owner may lack.
   std::string past{};
-  bool empty() const { return siblings.empty() && seen.empty() && past.empty(); }
+  /// Amended forms of siblings whose dots the replica knew already, sorted by dot. A join applies each to its sibling.
+  /// One that finds no sibling amends a replaced value: readers ignore it, and vnode::clean() drops it.
+  std::vector<basic_sibling<Bytes>> amendments{};
+
+  bool empty() const { return siblings.empty() && seen.empty() && past.empty() && amendments.empty(); }
   friend bool operator==(const basic_siblings& a, const basic_siblings& b) {
-    return a.siblings == b.siblings && a.seen == b.seen && a.past == b.past;
+    return a.siblings == b.siblings && a.seen == b.seen && a.past == b.past && a.amendments == b.amendments;
   }
 };
 
@@ -89,10 +102,13 @@ using siblings_view = basic_siblings<std::string_view>;
 //             with a past: another tag, and be32 size | past in front of the value
 //             an amendment: another tag, and be64 time | be64 replica | be64 counter of what it amends in front of the
 //             expiry, which is 0 if it has none
+//             a tombstone that amends: as an amendment without expiry and value, under another tag
 //             a head: another tag, and u8 type in front of the value
 //   siblings  tag | varint count | per sibling: u64 replica, varint counter, u64 time, varint expiry, bytes value
 //             | clock `seen`
 //             with a past: another tag, and varint size | past in front of the count
+//             with amendments: another tag, and a second list behind the first. Each sibling ends with u64 time of its
+//             amendment and, unless that is 0, u64 replica | varint counter
 //
 // Canonical: equal objects have equal bytes, and decoding refuses everything else.
 
@@ -113,10 +129,12 @@ std::optional<siblings_view> view_siblings(std::string_view bytes);
 
 // -- Join --
 
-/// True if `a` wins over `b`. The larger place() wins, and among amendments of one write the later one.
+/// True if `a` wins over `b`. The larger place() wins. Among amendments of one write a tombstone wins, and else the
+/// later one.
 bool wins(const lww_view& a, const lww_view& b);
 
-/// Joins `from` into `into`: a sibling stays if both have it or the other has not seen its dot.
+/// Joins `from` into `into`: a sibling stays if both have it or the other has not seen its dot. It takes the form of
+/// its latest amendment.
 void join(siblings_object& into, const siblings_object& from);
 void join(siblings_view& into, const siblings_view& from);
 
@@ -137,7 +155,7 @@ siblings_object expand(siblings_object object, const dot_clock& clock);
 
 /// Turns a complete peer's expanded object into the operand that catch-up merges without reading. It leaves out the
 /// siblings that the local clock `mine` covers, so that those stay if they are stored here, and do not return if they
-/// were replaced here (spec.py, Replica.join).
+/// were replaced here (spec.py, Replica.join). If such a sibling has a new amendment, it moves to `amendments`.
 siblings_object without_known(siblings_object expanded, const dot_clock& mine);
 
 // -- Reading --
@@ -155,8 +173,8 @@ constexpr uint64_t time_left(expiry_ms expires_at, uint64_t now_ms) {
 /// The newest timestamp in an encoded object of any kind; 0: it is empty, is malformed or holds no values.
 timestamp newest_time(std::string_view object);
 
-/// The dot and timestamp of each value or tombstone in the object. For a convergent object: the writes that stand for
-/// all others in a session (protocol/convergent/causes.hpp).
+/// The dot and timestamp of each value, amendment or tombstone in the object. For a convergent object: the writes that
+/// stand for all others in a session (protocol/convergent/causes.hpp).
 std::vector<std::pair<dot, timestamp>> writes_in(std::string_view object);
 /// True if the clock contains all of writes_in().
 bool is_covered(std::string_view object, const dot_clock& clock);

@@ -15,11 +15,13 @@ constexpr uint8_t tag_lww_value = 0x10;
 constexpr uint8_t tag_lww_tombstone = 0x11;
 constexpr uint8_t tag_lww_expiring = 0x12;
 constexpr uint8_t tag_lww_amendment = 0x13;
-constexpr uint8_t with_past = 0x04; // A flag on any of the tags above.
-constexpr uint8_t with_head = 0x08; // A flag on the value and expiring tags. Since message version 23.
+constexpr uint8_t tag_lww_amending_tombstone = 0x1b; // Since message version 32.
+constexpr uint8_t with_past = 0x04;                  // A flag on any of the tags above.
+constexpr uint8_t with_head = 0x08;                  // A flag on the value and expiring tags. Since message version 23.
 constexpr uint8_t head_type_max = 5;
 constexpr uint8_t tag_siblings = 0x20;
-constexpr uint8_t tag_siblings_with_past = 0x21;
+constexpr uint8_t siblings_with_past = 0x01;       // A flag on that tag.
+constexpr uint8_t siblings_with_amendments = 0x02; // Another one. Since message version 32.
 
 /// Tag, timestamp, replica id, counter.
 constexpr size_t lww_header_bytes = 25;
@@ -46,42 +48,55 @@ bool is_past(std::string_view bytes) { return !bytes.empty() && past::is_valid(b
 constexpr size_t sibling_bytes_min = 8 + 1 + 8 + 1 + 1;
 
 template <class Bytes>
-std::string encode(const basic_siblings<Bytes>& x) {
-  std::string bytes;
-  auto size = size_t{16} + x.past.size();
-  for (const auto& s : x.siblings)
-    size += s.value.size() + 40;
-  bytes.reserve(size);
-  byte_writer out(bytes);
-  out.u8(x.past.empty() ? tag_siblings : tag_siblings_with_past);
-  if (!x.past.empty())
-    out.bytes(x.past);
-  out.varint(x.siblings.size());
-  for (const auto& s : x.siblings) {
+bool has_amendments(const basic_siblings<Bytes>& x) {
+  return !x.amendments.empty() || any_of(x.siblings, [](const auto& s) { return s.is_amended(); });
+}
+
+template <class Bytes>
+void encode_sibling_list(const std::vector<basic_sibling<Bytes>>& all, bool with_amendments, byte_writer& out) {
+  out.varint(all.size());
+  for (const auto& s : all) {
     out.u64(s.id.replica);
     out.varint(s.id.counter);
     out.u64(s.time);
     out.varint(s.expires_at);
     out.bytes(s.value);
+    if (with_amendments)
+      out.u64(s.amended_by.time);
+    if (s.is_amended()) {
+      out.u64(s.amended_by.id.replica);
+      out.varint(s.amended_by.id.counter);
+    }
   }
+}
+
+template <class Bytes>
+std::string encode(const basic_siblings<Bytes>& x) {
+  std::string bytes;
+  auto size = size_t{16} + x.past.size();
+  for (const auto& s : x.siblings)
+    size += s.value.size() + 64;
+  bytes.reserve(size);
+  byte_writer out(bytes);
+  auto with_amendments = has_amendments(x);
+  out.u8(static_cast<uint8_t>(tag_siblings | (x.past.empty() ? 0 : siblings_with_past) |
+                              (with_amendments ? siblings_with_amendments : 0)));
+  if (!x.past.empty())
+    out.bytes(x.past);
+  encode_sibling_list(x.siblings, with_amendments, out);
+  if (with_amendments)
+    encode_sibling_list(x.amendments, true, out);
   x.seen.encode(out);
   return bytes;
 }
 
+/// @returns false if the bytes are malformed.
 template <class Bytes>
-std::optional<basic_siblings<Bytes>> decode(std::string_view bytes) {
-  byte_reader in(bytes);
-  auto tag = in.u8();
-  basic_siblings<Bytes> x;
-  if (tag == tag_siblings_with_past) {
-    x.past = in.raw(canonical_varint(in));
-    if (!is_past(x.past))
-      return std::nullopt;
-  }
+bool decode_sibling_list(byte_reader& in, bool with_amendments, std::vector<basic_sibling<Bytes>>& all) {
   auto count = canonical_varint(in);
-  if (!in.ok() || (tag != tag_siblings && x.past.empty()) || count > in.left() / sibling_bytes_min)
-    return std::nullopt;
-  x.siblings.reserve(count);
+  if (!in.ok() || count > in.left() / sibling_bytes_min)
+    return false;
+  all.reserve(count);
   dot last;
   for (uint64_t i = 0; i < count; ++i) {
     basic_sibling<Bytes> s;
@@ -91,16 +106,52 @@ std::optional<basic_siblings<Bytes>> decode(std::string_view bytes) {
     s.expires_at = canonical_varint(in);
     auto size = canonical_varint(in);
     s.value = in.raw(size);
-    if (!in.ok() || !valid(s.id) || !(last < s.id))
-      return std::nullopt;
+    s.amended_by.time = with_amendments ? in.u64() : 0;
+    if (s.is_amended()) {
+      s.amended_by.id.replica = in.u64();
+      s.amended_by.id.counter = canonical_varint(in);
+    }
+    if (!in.ok() || !valid(s.id) || !valid(s.last_write().id) || !(last < s.id))
+      return false;
     last = s.id;
-    x.siblings.push_back(std::move(s));
+    all.push_back(std::move(s));
   }
+  return true;
+}
+
+template <class Bytes>
+std::optional<basic_siblings<Bytes>> decode(std::string_view bytes) {
+  byte_reader in(bytes);
+  auto tag = in.u8();
+  if ((tag & ~(siblings_with_past | siblings_with_amendments)) != tag_siblings)
+    return std::nullopt;
+  basic_siblings<Bytes> x;
+  if ((tag & siblings_with_past) != 0) {
+    x.past = in.raw(canonical_varint(in));
+    if (!is_past(x.past))
+      return std::nullopt;
+  }
+  auto with_amendments = (tag & siblings_with_amendments) != 0;
+  if (!decode_sibling_list(in, with_amendments, x.siblings))
+    return std::nullopt;
+  if (with_amendments && (!decode_sibling_list(in, true, x.amendments) || !has_amendments(x) ||
+                          !all_of(x.amendments, [](const auto& s) { return s.is_amended(); })))
+    return std::nullopt;
   auto seen = dot_clock::decode(in);
   if (!seen || !in.finished())
     return std::nullopt;
   x.seen = std::move(*seen);
   return x;
+}
+
+/// Moves the position of the amended write from the front of `x.value` into `x.amends`. @returns false if it is
+/// invalid.
+bool take_amended_place(lww_view& x) {
+  if (x.value.size() < place_bytes)
+    return false;
+  x.amends = {load_be64(x.value.data()), {load_be64(&x.value[8]), load_be64(&x.value[16])}};
+  x.value.remove_prefix(place_bytes);
+  return x.amends.time != 0 && x.amends.time < x.time && valid(x.amends.id);
 }
 
 /// Moves the past from the front of `x.value` into `x.past`. @returns false if it is empty or cut off.
@@ -115,10 +166,10 @@ bool take_past(lww_view& x) {
 } // namespace
 
 std::string encode_lww(const lww_view& x) {
-  auto amendment = !x.tombstone && x.amends.time != 0;
+  auto amendment = x.amends.time != 0;
   auto expiring = !x.tombstone && (amendment || x.expires_at != 0);
   std::array<char, lww_header_bytes + place_bytes + 9> header;
-  auto tag = x.tombstone ? tag_lww_tombstone
+  auto tag = x.tombstone ? (amendment ? tag_lww_amending_tombstone : tag_lww_tombstone)
              : amendment ? tag_lww_amendment
              : expiring  ? tag_lww_expiring
                          : tag_lww_value;
@@ -173,14 +224,16 @@ std::optional<lww_view> skim_lww(std::string_view bytes) {
   case tag_lww_tombstone:
     x.tombstone = true;
     break;
+  case tag_lww_amending_tombstone:
+    x.tombstone = true;
+    if (!take_amended_place(x))
+      return std::nullopt;
+    break;
   case tag_lww_amendment:
-    if (x.value.size() < place_bytes + 8)
+    if (!take_amended_place(x) || x.value.size() < 8)
       return std::nullopt;
-    x.amends = {load_be64(&x.value[0]), {load_be64(&x.value[8]), load_be64(&x.value[16])}};
-    x.expires_at = load_be64(&x.value[place_bytes]);
-    x.value.remove_prefix(place_bytes + 8);
-    if (x.amends.time == 0 || x.amends.time >= x.time || !valid(x.amends.id))
-      return std::nullopt;
+    x.expires_at = load_be64(x.value.data());
+    x.value.remove_prefix(8);
     break;
   case tag_lww_expiring:
     if (x.value.size() < 8)

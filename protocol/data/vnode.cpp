@@ -26,6 +26,11 @@ std::optional<timestamp> due_of(const lww_view& x) {
   return x.tombstone ? std::optional{x.time} : due_at(x.time, x.expires_at);
 }
 
+template <class Bytes>
+std::optional<timestamp> due_of(const basic_sibling<Bytes>& x) {
+  return due_at(x.last_write().time, x.expires_at);
+}
+
 /// Queues the times at which an object's tombstone, expired values and past may be removed. Each sibling has its own
 /// expiry. An object without siblings is due at once (0), and goes as soon as the clock covers its `seen`.
 void add_tombstone_due(vnode_id id, conflict_rule rule, std::string_view key, std::string_view object,
@@ -43,11 +48,12 @@ void add_tombstone_due(vnode_id id, conflict_rule rule, std::string_view key, st
     return;
   if (!x->past.empty())
     sink.add_due_past(id, newest_of_past(x->past), key);
-  if (x->siblings.empty())
+  if (x->siblings.empty() || !x->amendments.empty())
     sink.add_due(id, 0, key);
-  for (const auto& s : x->siblings)
-    if (auto due = due_at(s.time, s.expires_at))
-      sink.add_due(id, *due, key);
+  for (const auto* list : {&x->siblings, &x->amendments})
+    for (const auto& s : *list)
+      if (auto due = due_of(s))
+        sink.add_due(id, *due, key);
 }
 
 /// The dots that a write to a siblings bucket replaces. A client can send any context, so this replica's dots from `id`
@@ -62,6 +68,10 @@ dot_clock replaced_by(const dot& id, const dot_clock* context) {
     replaced.subtract(not_yet);
   }
   return replaced;
+}
+
+bool is_amendment(const siblings_view& delta) {
+  return any_of(delta.siblings, [](const sibling_view& s) { return s.is_amended(); });
 }
 
 /// Adds a remove to its own past, because a siblings object has no other record of its dot and time.
@@ -103,9 +113,11 @@ vnode::given vnode::give(const write_intent& write, timestamp time, vnode_sink& 
     result.delta = encode_lww({time, result.id, expires_at, write.remove, write.value, write.past, write.amends});
   } else {
     siblings_view delta{{}, replaced_by(result.id, write.context), std::string{write.past}};
-    if (!write.remove)
+    for (const auto& s : write.amended_siblings)
+      delta.siblings.push_back({s.id, s.time, expires_at, s.value, {time, result.id}});
+    if (!write.remove && delta.siblings.empty())
       delta.siblings.push_back({result.id, time, expires_at, write.value});
-    else if (write.for_sessions && !planted(bug::remove_unseen))
+    else if (write.remove && write.for_sessions && !planted(bug::remove_unseen))
       delta.past = with_remove(write.past, vnode_at(id_), write.key, result.id, time);
     result.delta = encode_siblings(delta);
   }
@@ -113,14 +125,31 @@ vnode::given vnode::give(const write_intent& write, timestamp time, vnode_sink& 
   return result;
 }
 
-vnode::standing vnode::standing_of(const write_place& place, std::string_view stored, uint64_t now_ms) const {
-  auto x = decode_lww(stored);
+vnode::standing vnode::standing_of(std::string_view read, std::string_view stored, uint64_t now_ms) const {
   if (planted(bug::amends_replaced))
     return standing::current;
-  if (!x)
-    return clock_.contains(place.id) ? standing::replaced : standing::unknown;
-  auto older = x->place() < place; // If so, the amended value has not arrived here yet.
-  return older || (!(place < x->place()) && !expired(x->expires_at, now_ms)) ? standing::current : standing::replaced;
+  if (rule_ == conflict_rule::siblings) {
+    auto wanted = *view_siblings(read);
+    auto here = view_siblings(stored).value_or(siblings_view{});
+    for (const auto& s : wanted.siblings) {
+      const auto* own = first_where(here.siblings, [&s](const sibling_view& x) { return x.id == s.id; });
+      if (own == nullptr ? clock_.contains(s.id) || here.seen.contains(s.id)
+                         : s.amended_by < own->amended_by && expired(own->expires_at, now_ms))
+        return standing::replaced;
+      if (expired((own != nullptr && planted(bug::stale_copy_overrules) ? *own : s).expires_at, now_ms))
+        return standing::gone;
+    }
+    return standing::current;
+  }
+  auto wanted = *decode_lww(read);
+  auto own = decode_lww(stored);
+  // A replica purges a tombstone only once it has all amendments of the value, but may purge an expired value earlier.
+  if (!own)
+    return clock_.contains(wanted.id) ? standing::gone : standing::unknown;
+  if (wins(*own, wanted) && (wanted.place() < own->place() || own->tombstone || expired(own->expires_at, now_ms)))
+    return standing::replaced;
+  return expired((planted(bug::stale_copy_overrules) ? *own : wanted).expires_at, now_ms) ? standing::gone
+                                                                                          : standing::current;
 }
 
 /// True if this dot is acceptable from a peer. After a restore from a backup, peers may send unknown dots of this
@@ -137,7 +166,9 @@ bool vnode::accepts(const dot& id, std::string_view delta) const {
   if (rule_ == conflict_rule::crdt)
     return convergent::is_delta_of(delta, id) && convergent::causes::decode(convergent::past_in(delta));
   auto x = view_siblings(delta);
-  return x && x->siblings.size() <= 1 && (x->siblings.empty() || x->siblings.front().id == id) && !x->seen.contains(id);
+  if (!x || !x->amendments.empty() || any_of(x->siblings, [&id](const auto& s) { return s.last_write().id != id; }))
+    return false;
+  return is_amendment(*x) ? x->seen.empty() : !x->seen.contains(id);
 }
 
 bool vnode::apply(const dot& id, std::string_view key, std::string_view delta, vnode_sink& sink) {
@@ -148,6 +179,10 @@ bool vnode::apply(const dot& id, std::string_view key, std::string_view delta, v
 }
 
 void vnode::enter(const dot& id, std::string_view key, std::string_view delta, vnode_sink& sink) {
+  // The stored object no longer names the known siblings that were replaced, so a merge must not add them again.
+  std::string operand;
+  if (auto x = rule_ == conflict_rule::siblings ? view_siblings(delta) : std::nullopt; x && is_amendment(*x))
+    delta = operand = encode_siblings(without_known(*decode_siblings(delta), clock_));
   sink.merge(id_, key, delta);
   sink.log(id_, id, key);
   add_tombstone_due(id_, rule_, key, delta, sink);
@@ -171,7 +206,8 @@ std::optional<std::string> vnode::page_operand(const key_page& page, const dot_c
     return clock_.contains(x->id) ? std::string{} : page.object;
   }
   auto x = decode_siblings(page.object);
-  if (!x || !x->seen.covers(arriving) || !all_of(x->siblings, [&](const sibling& s) { return accounted_for(s.id); }))
+  auto is_accounted_for = [&](const sibling& s) { return accounted_for(s.last_write().id); };
+  if (!x || !x->seen.covers(arriving) || !x->amendments.empty() || !all_of(x->siblings, is_accounted_for))
     return std::nullopt;
   return encode_siblings(without_known(std::move(*x), clock_));
 }
@@ -291,15 +327,17 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
     x->past.clear();
   result.past_stays = !x->past.empty() && due == past_due;
   auto had_values = !x->siblings.empty();
-  erase_if(x->siblings, [&](const sibling& s) { return expired(s.expires_at, expired_ms) && clock_.contains(s.id); });
+  erase_if(x->siblings, [&](const sibling& s) {
+    return expired(s.expires_at, expired_ms) && clock_.contains(s.id) && s.amended_by.time <= horizon;
+  });
+  x->amendments.clear();
   strip(*x, clock_);
   result.erase = x->empty();
   result.expired = had_values && x->siblings.empty();
   // The due entry stays while a sibling or the past still needs it, and while an object without siblings has dots in
   // `seen` that the clock lacks.
-  result.settled =
-      result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&
-                       none_of(x->siblings, [due](const sibling& s) { return due_at(s.time, s.expires_at) == due; }));
+  result.settled = result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&
+                                    none_of(x->siblings, [due](const sibling& s) { return due_of(s) == due; }));
   if (!result.erase) {
     auto bytes = encode_siblings(*x);
     if (bytes != stored)
@@ -340,6 +378,12 @@ std::optional<std::string> vnode::expanded(std::string_view stored, const dot_cl
   auto x = stored.empty() ? siblings_view{} : view_siblings(stored);
   if (!x)
     return std::nullopt;
+  x->amendments.clear();
+  for (const auto& s : x->siblings) // An amendment can bring a sibling before its own write arrives.
+    if (s.is_amended()) {
+      x->seen.add(s.id);
+      x->seen.add(s.amended_by.id);
+    }
   if (unwritten != nullptr) {
     auto written = clock_;
     written.subtract(*unwritten);

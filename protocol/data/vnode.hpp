@@ -57,7 +57,9 @@ struct write_intent {
   const dot_clock* context = nullptr; ///< Siblings only: the dots that the write replaces; null: none.
   std::string_view past{};            ///< The writer's causal dependencies, encoded (past.hpp).
   bool for_sessions = false;          ///< A remove keeps its dot, so that readers can depend on it.
-  write_place amends{};               ///< lww only: the write whose expiry this changes. Time 0: none.
+  write_place amends{};               ///< lww only: the write that this one amends or removes. Time 0: none.
+  /// Siblings only: the values that get `expires_at`. The write then adds and replaces nothing.
+  std::vector<sibling_view> amended_siblings{};
 };
 
 /// A new write to a crdt bucket, before it has a dot.
@@ -105,11 +107,17 @@ public:
   };
   given give(const write_intent& write, timestamp time, vnode_sink& sink);
 
-  /// The state of the value written at `place`, as this replica sees it. Only a replica that holds that value or an
-  /// older one (`current`) may amend it. One that holds nothing may have purged the tombstone that replaced the value.
-  enum class standing : uint8_t { current, unknown, replaced };
-  /// @param stored the key's object, with the effects of all writes in the clock.
-  standing standing_of(const write_place& place, std::string_view stored, uint64_t now_ms) const;
+  /// This replica's verdict on the values that a quorum has read, before it amends them. An older copy that is stored
+  /// here does not count, whether or not it has expired.
+  enum class standing : uint8_t {
+    current,  ///< The values may be amended.
+    unknown,  ///< lww: the key holds nothing, and the write that was read has not arrived. Another owner has to decide.
+    replaced, ///< The stored object has a newer write that replaces a value, or under which it has expired.
+    gone,     ///< A value has expired as it was read, or its register has been purged.
+  };
+  /// @param read a register, or siblings. @param stored the key's object, with the effects of all writes in the clock.
+  /// @pre Both are well-formed, and `read` is not empty.
+  standing standing_of(std::string_view read, std::string_view stored, uint64_t now_ms) const;
 
   /// True if `delta` is a well-formed delta of this vnode's kind for the dot `id`. Deltas are merged without reading,
   /// so this is their last check, and a malformed one would make its key unreadable.
@@ -159,7 +167,8 @@ public:
   /// Decides which parts of a key can be removed when its entry for `due` comes up (docs/internals/eventual.md,
   /// "Deletes").
   /// @param horizon all owners know every dot with a time up to this one, and no further such dot can arrive.
-  /// @param expired_ms values that expire at or before this are expired for every node.
+  /// @param expired_ms values that expire at or before this are expired for every node. For siblings, every amendment
+  /// that was made before this time must have arrived too, because a removed sibling counts as replaced.
   /// @param settled every write of any vnode with a time up to this one has reached all its owners.
   cleanup clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                 timestamp settled = 0) const;

@@ -107,8 +107,8 @@ scrub_judge::reading scrub_judge::read(const scrub_copy& copy) const {
   result.damaged = !x;
   if (x)
     result.siblings = std::move(*x);
-  for (const auto& s : result.siblings.siblings)
-    result.dots.push_back(s.id);
+  for (const auto& [id, time] : writes_in(copy.object))
+    result.dots.push_back(id);
   return result;
 }
 
@@ -231,7 +231,7 @@ std::optional<std::string> restored(conflict_rule rule, const dot_clock& clock, 
     return fits ? convergent::strip(right, clock) : std::nullopt;
   }
   auto x = decode_siblings(right);
-  if (!x || !all_of(x->siblings, [&clock](const sibling& s) { return clock.contains(s.id); }))
+  if (!x || !is_covered(right, clock))
     return std::nullopt;
   strip(*x, clock);
   return x->empty() ? std::string{} : encode_siblings(*x);

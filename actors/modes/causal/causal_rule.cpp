@@ -56,7 +56,7 @@ public:
       if (!op.gives())
         op.time = std::max(past_.latest(), request().seen.latest);
     }
-    if (op.what == replica_op::kind::put) {
+    if (op.gives()) {
       if (!planted(bug::past_not_stored))
         op.past = past_.to_store(op_.bucket->is_convergent(), [this](protocol::past& x) { condense(x); });
       if (!planted(bug::time_of_session_ignored))
@@ -102,16 +102,16 @@ public:
   }
 
   /// If owners were behind, the read is repeated after a pause: one of them may catch up, or another may return. A
-  /// write then replaces what its session has seen of the key, and no longer needs to read it.
+  /// plain write then replaces what its session has seen of the key, and no longer needs to read it.
   bool takes_failed_read() override {
     constexpr uint32_t pause_doublings_max = 4;
     auto rule = op_.bucket->conflict;
-    auto overwrites =
-        rule == conflict_rule::lww && request().read_first && request().what != client_request::kind::amend;
+    auto is_plain_write = !is_get() && !is_amendment() && !request().keeps_expiry;
+    auto overwrites = rule == conflict_rule::lww && request().read_first && is_plain_write;
     auto tries_blind = overwrites && met_incomplete_ && !std::exchange(reads_blind_, true);
     if (behind_.empty() && !tries_blind)
       return false;
-    if (!is_get() && !op_.bucket->is_convergent())
+    if (is_plain_write && !op_.bucket->is_convergent())
       if (auto seen = past_.waive_wanted(op_.vnode(), request().key, rule))
         op_.rule().also_replace(*seen);
     sessions_.waits += tries_ == 0 ? 1 : 0;
@@ -145,6 +145,10 @@ public:
 
   void before_write_answer(node_id from, const replica_answer& answer) override {
     auto is_given = answer.what == replica_answer::kind::given;
+    if (answer.what == replica_answer::kind::object) { // The dot source has a newer version than the one to amend.
+      fresh_ = true;
+      past_.on_source(0);
+    }
     if (is_given) {
       acked_ = 0;
       clock_lead_ = 0;
@@ -232,6 +236,7 @@ public:
 
 private:
   bool is_get() const { return request().what == client_request::kind::get; }
+  bool is_amendment() const { return request().what == client_request::kind::amend; }
   bool is_blind() const { return op_.writing() || op_.read.is_probe(); }
 
   bool has_absent_owner() const {
@@ -301,7 +306,7 @@ private:
     if (!is_everywhere()) {
       ++sessions_.unsettled;
       past_.on_unsettled_write(op_.vnode(), request().key, op_.write.given(), op_.write.given_time(),
-                               op_.bucket->conflict);
+                               op_.bucket->conflict == conflict_rule::lww && !is_amendment());
     }
     add_past(r);
     context().reply(op_, std::move(r));

@@ -114,10 +114,12 @@ result<void> eventual_rules::check_siblings(const replica_op& op, const held_vno
   return {};
 }
 
-/// Changes the expiry of a value. A fallback refuses, because it cannot know whether the value has been replaced.
+/// Amends the values that a quorum has read. A fallback refuses, because it cannot know whether they have been
+/// replaced.
 void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
-  auto read = at.node.rule() == conflict_rule::lww ? protocol::decode_lww(op.data) : std::nullopt;
-  if (!read || read->tombstone)
+  using standing = protocol::vnode::standing;
+  auto is_lww = at.node.rule() == conflict_rule::lww;
+  if (at.node.rule() == conflict_rule::crdt || at.node.sibling_count(op.data) == 0 || (op.remove && !is_lww))
     return context_.refuse(source, op, errc::storage_failure, "an amendment of no value", answer);
   if (op.fallback)
     return context_.refuse(source, op, errc::no_quorum,
@@ -127,29 +129,28 @@ void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const 
   if (!stored.what.ok())
     return context_.refuse(source, op, errc::storage_failure, stored.what.error, answer);
   auto holds = stored.object ? std::string_view{*stored.object} : std::string_view{};
-  auto now_ms = context_.env().wall_ms();
-  auto standing = at.node.standing_of(read->place(), holds, now_ms);
-  if (standing == protocol::vnode::standing::current)
-    return put(source, op, at, answer, read);
-  if (standing == protocol::vnode::standing::unknown)
+  if (!at.node.digest(holds))
+    return context_.refuse(source, op, errc::storage_failure, "a stored object does not decode", answer);
+  auto verdict = at.node.standing_of(op.data, holds, context_.env().wall_ms());
+  if (verdict == standing::current)
+    return put(source, op, at, answer);
+  if (verdict == standing::unknown)
     return context_.refuse(source, op, errc::behind, fmt::format("{} lacks the value", context_.env().name), answer);
-  auto x = protocol::decode_lww(holds);
   replica_answer a;
   a.request = op.request;
   a.what = replica_answer::kind::object;
-  a.digest = protocol::digest_lww(x);
-  if (x && !protocol::expired(x->expires_at, now_ms))
-    a.data = holds;
+  if (verdict == standing::replaced)
+    a.data = *at.node.expanded(holds);
   answer(source, std::move(a));
 }
 
-/// @param amended the register whose expiry changes; nothing: the put writes a new value.
-void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer,
-                         const std::optional<protocol::lww_view>& amended) {
+/// Gives the dot to a put, or to an amendment that amend() has accepted.
+void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
   const auto& env = context_.env();
   auto& clock = context_.clock();
   const auto& bucket = *context_.ring().find_bucket(op.bucket);
   auto siblings = bucket.conflict == conflict_rule::siblings;
+  auto amends = op.what == replica_op::kind::amend;
   if (op.after != 0 && op.after != last_link_)
     return context_.refuse(source, op, errc::behind, "the write before it in the pipeline has no dot here", answer);
   if (op.after != 0 && !planted(bug::pipelined_write_without_past))
@@ -170,7 +171,7 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
       return context_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
     context = std::move(*decoded);
   }
-  if (auto fits = siblings && !amended ? check_siblings(op, at, context, answer) : result<void>{}; !fits)
+  if (auto fits = siblings && !amends ? check_siblings(op, at, context, answer) : result<void>{}; !fits)
     return context_.refuse(source, op, fits.error().why, std::move(fits.error().text), answer);
   // With `any_time`, all available owners are ahead, so the drift bound counts from this node's newest timestamp.
   if (!clock.observe(op.time, op.any_time ? std::max(limit, to_micros(clock.latest())) : limit))
@@ -190,12 +191,23 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
       return context_.refuse(source, op, made.error().why, std::move(made.error().text), answer);
     given = std::move(*made);
   } else {
-    auto place = amended ? amended->place() : protocol::write_place{};
-    auto newest = !siblings && !context_.times().note(op.vnode(), op.key, amended ? place.time : time);
-    noting_sink sink{context_.batch(), at, newest && !amended};
-    given = at.node.give({op.key, op.remove, amended ? amended->value : op.data, expires_at,
-                          siblings && op.has_context ? &context : nullptr, op.past, bucket.has_sessions(), place},
-                         time, sink);
+    protocol::write_intent write{op.key,
+                                 op.remove,
+                                 op.data,
+                                 expires_at,
+                                 siblings && op.has_context ? &context : nullptr,
+                                 op.past,
+                                 bucket.has_sessions()};
+    if (amends && siblings) {
+      write.amended_siblings = protocol::view_siblings(op.data)->siblings;
+    } else if (amends) {
+      auto amended = protocol::skim_lww(op.data);
+      write.value = amended->value;
+      write.amends = amended->place();
+    }
+    auto newest = !siblings && !context_.times().note(op.vnode(), op.key, amends ? write.amends.time : time);
+    noting_sink sink{context_.batch(), at, newest && !amends};
+    given = at.node.give(write, time, sink);
   }
   ++given_;
   if (op.link != 0) {

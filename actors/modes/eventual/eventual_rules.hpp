@@ -33,8 +33,7 @@ private:
     dot id;
   };
 
-  void put(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer,
-           const std::optional<protocol::lww_view>& amended = std::nullopt);
+  void put(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   void amend(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   void apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   result<void> check_siblings(const replica_op& op, const held_vnode& at, protocol::dot_clock& context,

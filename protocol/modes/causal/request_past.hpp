@@ -74,8 +74,9 @@ public:
   void on_pipelined_delta(std::string_view delta) { stored_.absorb(past_of(delta)); }
 
   /// Makes the session depend on its own write, which some owner may lack.
-  void on_unsettled_write(vnode_id where, std::string_view key, const dot& id, timestamp time, conflict_rule rule) {
-    rule == conflict_rule::lww ? shown_.add_with_check(where, key, id, time) : shown_.add(where, key, id, time);
+  /// @param wins_by_time the write replaces all writes of its key with lower timestamps. An amendment does not.
+  void on_unsettled_write(vnode_id where, std::string_view key, const dot& id, timestamp time, bool wins_by_time) {
+    wins_by_time ? shown_.add_with_check(where, key, id, time) : shown_.add(where, key, id, time);
   }
 
   /// @returns client_reply::past and client_reply::shown, with these marks. To be called once.

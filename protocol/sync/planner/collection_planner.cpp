@@ -147,7 +147,7 @@ void collection_planner::plan(const sync_mirror& m, const own_vnode& v, const st
       waiting_.reset();
     }
     // The second checkpoint may have the time of the first. Purges go by wall clocks, which may lag behind timestamps.
-    if (!waiting_ && floor && (floor->latest > horizon_.latest || m.bucket_of(v.id).is_convergent()))
+    if (!waiting_ && floor && (floor->latest > horizon_.latest || m.bucket_of(v.id).conflict != conflict_rule::lww))
       waiting_ = checkpoint{m.known_anywhere(v), *floor, m.asked};
   }
   auto expired_ms = v.facts.has_due_entries && floor ? floor->wall_ms : expired_ms_;

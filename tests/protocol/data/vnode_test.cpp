@@ -442,28 +442,6 @@ TEST(Vnode, ErasesARegisterThatHasExpiredEverywhere) {
   EXPECT_TRUE(a.node.clean(a.sink.stored("k"), due, noon, noon_ms + 5000).erase);
 }
 
-TEST(Vnode, KnowsWhetherAValueCanStillBeAmended) {
-  using standing = vnode::standing;
-  test_replica a(lww, 1), b(lww, 2);
-  auto write = a.give("k", "v", noon);
-  write_place place{noon, write.id};
-  auto standing_at = [&](const test_replica& x, uint64_t now_ms = 0) {
-    return x.node.standing_of(place, x.sink.stored("k"), now_ms);
-  };
-  EXPECT_EQ(standing_at(a), standing::current);
-  EXPECT_EQ(standing_at(b), standing::unknown) << "it has not come yet";
-  b.apply(write, "k");
-  b.give("k", std::nullopt, noon + 1);
-  EXPECT_EQ(standing_at(b), standing::replaced);
-  b.sink.objects.clear();
-  EXPECT_EQ(standing_at(b), standing::replaced) << "and its tombstone has gone";
-  auto amended = a.node.give({"k", false, "v", noon_ms + 9, nullptr, {}, false, place}, noon + 2, a.sink);
-  EXPECT_TRUE(a.node.accepts(amended.id, amended.delta));
-  EXPECT_EQ(a.winner("k")->expires_at, noon_ms + 9);
-  EXPECT_EQ(standing_at(a, noon_ms + 8), standing::current);
-  EXPECT_EQ(standing_at(a, noon_ms + 9), standing::replaced) << "it has expired";
-}
-
 TEST(Vnode, ErasesARemovedKeyOfSiblingsOnceItKnowsAllThatWasReplaced) {
   test_replica a(siblings, 1);
   test_replica b(siblings, 2);

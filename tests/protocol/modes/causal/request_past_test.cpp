@@ -70,7 +70,7 @@ TEST(RequestPast, OnlyALastWriteWinsWriteMayPassOverWritesOfUnknownKeys) {
 
 TEST(RequestPast, TheReplyNamesAWriteThatSomeOwnerMayLack) {
   request_past x{false, 0, {}, {}};
-  x.on_unsettled_write(here, "answer", answer, 20, conflict_rule::lww);
+  x.on_unsettled_write(here, "answer", answer, 20, true);
   auto [read, shown] = x.take_for_reply({3, 0});
   EXPECT_TRUE(read.empty());
   EXPECT_TRUE(names(shown, "answer", answer));
