@@ -1,5 +1,6 @@
 // Buckets with sessions: nobody goes back in time, whichever nodes he asks (docs/internals/causal.md). What a client
-// has seen follows from the operations alone: the versions that it read and wrote, and what their writers had seen.
+// has seen follows from the operations alone: the versions that it read and wrote, what their writers had seen, and
+// what the clients had seen whose sessions it has merged.
 #include "apps/simulation/checkers/checkers.hpp"
 
 #include <fmt/format.h>
@@ -52,6 +53,18 @@ public:
   }
 
 private:
+  struct client {
+    write_set seen;
+    boost::dynamic_bitset<uint64_t> answered; // Its operations, and those of the sessions that it has merged.
+  };
+
+  client& client_of(size_t number) {
+    auto& c = clients_[number];
+    c.seen.resize(writes_);
+    c.answered.resize(at_begin_.size());
+    return c;
+  }
+
   const key_model* key_of(const operation& op) const {
     return find_value(m_.keys(), {op.request.bucket, op.request.key});
   }
@@ -60,7 +73,13 @@ private:
     const auto& op = e_.operations[i];
     if (!op.in_session)
       return;
-    auto& known = at_begin_[i] = clients_.try_emplace(op.client, write_set{writes_}).first->second.seen;
+    auto& own_client = client_of(op.client);
+    if (op.merged_client) {
+      const auto& other = client_of(*op.merged_client);
+      own_client.seen |= other.seen;
+      own_client.answered |= other.answered;
+    }
+    auto& known = at_begin_[i] = own_client.seen;
     if (op.request.seen.follows) { // The operation before it is the previous write of its pipeline.
       const auto& before = e_.operations[i - 1];
       known = at_begin_[i - 1];
@@ -90,7 +109,7 @@ private:
       check(*k, op, i, shown);
     auto& c = clients_.at(op.client);
     learn(*k, shown, c.seen);
-    c.answered.push_back(i);
+    c.answered.set(i);
   }
 
   void learn(const key_model& k, const std::set<size_t>& shown, write_set& seen) const {
@@ -102,15 +121,16 @@ private:
     }
   }
 
-  /// The first operation of the client after which it had seen the write.
-  const operation& told_by(size_t client, size_t write) const {
-    const auto& answered = clients_.at(client).answered;
-    return e_.operations[*std::find_if(answered.begin(), answered.end(), [&](size_t i) {
-      const auto& op = e_.operations[i];
+  /// The first operation in the client's session that has shown the write.
+  const operation& told_by(size_t number, size_t write) const {
+    const auto& answered = clients_.at(number).answered;
+    for (auto i = answered.find_first();; i = answered.find_next(i)) {
+      const auto& op = e_.operations.operations().at(i);
       write_set learned{writes_};
       learn(*key_of(op), versions(*key_of(op), op, i), learned);
-      return learned.test(write);
-    })];
+      if (learned.test(write))
+        return op;
+    }
   }
 
   size_t writer(const key_model& k, size_t w) const {
@@ -175,12 +195,6 @@ private:
                       op.completed});
     }
   }
-
-  struct client {
-    explicit client(write_set s) : seen(std::move(s)) {}
-    write_set seen;
-    std::vector<size_t> answered; // Its operations.
-  };
 
   const evidence& e_;
   const model& m_;

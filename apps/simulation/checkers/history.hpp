@@ -9,6 +9,7 @@
 #include "apps/simulation/world/world.hpp"
 
 #include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -40,6 +41,7 @@ struct operation {
   dot written{};               ///< The dot of the write, in a crdt bucket.
   timestamp latest = 0;        ///< Of the reply, in a bucket with sessions: the time of what was read or written.
   bool in_session = false;     ///< It was told what its client had seen.
+  std::optional<size_t> merged_client;     ///< Just before it, its client merged this one's session into its own.
   uint64_t begin_order = 0, end_order = 0; ///< Among all beginnings and ends; 0: it has not ended.
   bool existed = false;                    ///< As the reply to a write that reads first said.
   /// The context may name increments that no answering replica had, because a removal of the key has overtaken them.

@@ -4,6 +4,8 @@
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "protocol/convergent/object.hpp"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace crema::simulation {
@@ -40,9 +42,12 @@ void client_connection::send(std::vector<asking> together, bool must_succeed) {
   std::vector<waiting> all;
   std::vector<world::submission> batch;
   for (auto& a : together) {
-    if (!must_succeed) // The writes that the session has seen may be lost.
+    std::optional<size_t> merged_client;
+    if (!must_succeed) { // The writes that the session has seen may be lost.
+      merged_client = merge_session(a.request);
       take_session(a.request);
-    all.push_back(invoke(a.request, std::move(a.next), must_succeed));
+    }
+    all.push_back(invoke(a.request, std::move(a.next), must_succeed, merged_client));
     batch.push_back(submission_of(all.back(), std::move(a.request)));
   }
   if (!w_.submit_together(node, std::move(batch))) {
@@ -67,12 +72,14 @@ size_t client_connection::some_node() {
   return present[random_.below(present.size())];
 }
 
-client_connection::waiting client_connection::invoke(const client_request& r, next_fn next, bool must_succeed) {
+client_connection::waiting client_connection::invoke(const client_request& r, next_fn next, bool must_succeed,
+                                                     std::optional<size_t> merged_client) {
   operation op;
   op.client = client_;
   op.node = node_;
   op.request = r;
   op.in_session = !must_succeed && in_session(r);
+  op.merged_client = merged_client;
   op.must_succeed = must_succeed;
   op.has_wider_context = is_removed_ahead(w_, vnode_of(r), r.key);
   op.invoked = w_.now();
@@ -141,14 +148,32 @@ void client_connection::take_session(client_request& r) {
 }
 
 void client_connection::carry_session() {
+  if (auto resumed = resume_token_of(*this))
+    session_ = std::move(*resumed);
+}
+
+/// @returns the client whose session was merged before this request, if any.
+std::optional<size_t> client_connection::merge_session(const client_request& r) {
+  if (to_merge_ == nullptr || !in_session(r) || r.seen.follows)
+    return std::nullopt;
+  auto& other = *std::exchange(to_merge_, nullptr);
+  auto resumed = resume_token_of(other);
+  if (!resumed)
+    return std::nullopt;
+  session_.merge(*resumed);
+  w_.trace(fmt::format("client {} merges the session of client {}", client_, other.client_));
+  return other.client_;
+}
+
+std::optional<protocol::causal::session> client_connection::resume_token_of(client_connection& client) {
   std::string why;
   auto here = w_.founding(node_);
-  auto token = session_.token({"simulated", 0, founding_});
-  if (auto resumed = protocol::causal::session::resume({"simulated", 0, here}, token, why))
-    session_ = std::move(*resumed);
-  else
+  auto token = client.session_.token({"simulated", 0, client.founding_});
+  auto resumed = protocol::causal::session::resume({"simulated", 0, here}, token, why);
+  if (!resumed)
     w_.report({"token refused", "a token of this cluster is said to be " + why, w_.now()});
   founding_ = here != 0 ? here : founding_;
+  return resumed;
 }
 
 bool client_connection::in_session(const client_request& r) const {

@@ -33,6 +33,8 @@ public:
   void use(size_t node) { node_ = node; }
   /// Resumes the session from a token of the last node that could tell its cluster from others.
   void carry_session();
+  /// Merges the token of `other` into the session when the next request of the session is sent.
+  void merge_next(client_connection& other) { to_merge_ = &other; }
   size_t node() const { return node_; }
   /// Clients know of new members soon, and of removed ones for as long as those run.
   size_t some_node();
@@ -44,9 +46,11 @@ private:
     next_fn answer;             // Passes on only the first call.
   };
 
-  waiting invoke(const client_request& r, next_fn next, bool must_succeed);
+  waiting invoke(const client_request& r, next_fn next, bool must_succeed, std::optional<size_t> merged_client);
   world::submission submission_of(const waiting& x, client_request r);
   void lose_patience(const waiting& x);
+  std::optional<size_t> merge_session(const client_request& r);
+  std::optional<protocol::causal::session> resume_token_of(client_connection& client);
   void take_session(client_request& r);
   bool in_session(const client_request& r) const;
   vnode_id vnode_of(const client_request& r) const;
@@ -61,6 +65,7 @@ private:
   uint64_t life_ = 0; // Counts the connections. The failure of an earlier one does not move the client again.
   protocol::causal::session session_;
   uint64_t founding_ = 0; // The cluster that the session's tokens name.
+  client_connection* to_merge_ = nullptr;
 };
 
 } // namespace crema::simulation

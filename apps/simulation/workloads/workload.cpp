@@ -139,6 +139,8 @@ struct workload::impl {
       return loop(c);
     const auto& b = *found;
     auto lww = b.conflict == conflict_rule::lww;
+    if (b.has_sessions() && c.random.one_in(8))
+      c.connection.merge_next(clients[c.random.below(clients.size())].connection);
     if (c.random.one_in(12))
       return pipeline(c, {b.id, c.random.one_in(2) ? "hot" : name("r", c.random.below(8))});
     if (b.has_sessions() && c.random.one_in(4))
