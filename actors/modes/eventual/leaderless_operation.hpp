@@ -60,6 +60,9 @@ public:
   /// Sends the client the result of the read, or the acknowledgement of the write.
   void finish(client_reply r);
   void read_again();
+  /// Lowers the quorum of a write's read to what the client has chosen for the write. The bucket's R is tried first,
+  /// because it sees more of what the write replaces. @returns false if there is nothing to lower.
+  bool lower_read_quorum();
 
   replica_set replicas;
   read_phase read;
