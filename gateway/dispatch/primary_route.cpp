@@ -150,6 +150,10 @@ result<void> run_blocking(call& c) {
   return {};
 }
 
+result<void> check_longest_argument(const argument_views& args) {
+  return check_value(*std::max_element(args.begin(), args.end(), [](auto a, auto b) { return a.size() < b.size(); }));
+}
+
 protocol::strong::request commands_for(const key_operation& what) {
   protocol::strong::request all;
   all.transaction = true;
@@ -197,8 +201,7 @@ public:
     if (!c.env.facts().all_speak(first_with_redis_7_4))
       CREMA_CHECK(commands::check_known_to_redis_7_0(c.spec, c.args, c.env.facts().members_without_field_deadlines()));
     if (c.spec.name != "restore") // Its payload holds many values, which the command checks.
-      CREMA_CHECK(check_value(
-          *std::max_element(c.args.begin(), c.args.end(), [](auto a, auto b) { return a.size() < b.size(); })));
+      CREMA_CHECK(check_longest_argument(c.args));
     if (c.spec.has(flag::blocking) && !c.client.multi.open && !c.explained)
       return run_blocking(c);
     return send_to_primary(c, c.args, write_primary_reply());
@@ -206,6 +209,12 @@ public:
 
   result<client_request> request_for(const protocol::bucket& bucket, uint32_t /*partitions*/,
                                      const key_operation& what) const override {
+    if (what.what == operation_kind::update) {
+      argument_views args{what.command.begin(), what.command.end()};
+      CREMA_CHECK(check_longest_argument(args));
+      CREMA_CHECK(check_request_size(args));
+      return primary_request(bucket, what.key, protocol::strong::encode_command(args), false);
+    }
     return primary_request(bucket, what.key, protocol::strong::encode(commands_for(what)), false);
   }
 

@@ -238,8 +238,13 @@ bool is_type_name(std::string_view text) {
 }
 
 std::optional<problem> may_begin(const acl::user& who, const protocol::bucket& bucket, const key_operation& what) {
-  auto denied = may_use(who, bucket, what.what, what.key);
-  if (denied && what.what == key_operation::kind::get && holds_collections(bucket))
+  auto updates = what.what == key_operation::kind::update;
+  if (auto denied = updates ? may_run(who, bucket, what.command) : std::nullopt;
+      denied || (updates && !what.reads_next))
+    return denied;
+  auto kind = updates ? key_operation::kind::get : what.what;
+  auto denied = may_use(who, bucket, kind, what.key);
+  if (denied && kind == key_operation::kind::get && holds_collections(bucket))
     for (auto type : collection_types)
       if (!may_run(who, bucket, page_command(type, what.key, {})))
         return std::nullopt;
@@ -252,6 +257,10 @@ read_step next_step(const acl::user& who, const protocol::bucket& bucket, uint32
     return bucket.is_convergent() ? take_convergent_page(bucket, partitions, what, std::move(reply))
                                   : take_page(bucket, partitions, what, reply);
   auto found = result_of(bucket, partitions, what, std::move(reply));
+  if (found.of_update && what.reads_next) {
+    what.what = key_operation::kind::get;
+    return std::get<client_request>(request_for(bucket, partitions, what)); // The update has passed the same checks.
+  }
   if (found.holds) {
     what.page.type = std::move(found.holds->type);
     if (auto wrong = check_page(who, bucket, what))

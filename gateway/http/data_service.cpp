@@ -4,15 +4,14 @@
 #include "config/json_text.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/errors.hpp"
-#include "gateway/http/body_text.hpp"
 #include "gateway/http/collection_page.hpp"
+#include "gateway/http/operation_json.hpp"
+#include "gateway/http/parameters.hpp"
 #include "gateway/http/routes.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include <charconv>
-#include <limits>
 #include <utility>
 
 namespace crema::gateway::http {
@@ -44,32 +43,25 @@ std::optional<std::string> if_match_of(const request& asked) {
   return tag == "" || text.substr(0, 2) == "W/" ? std::nullopt : tag;
 }
 
-/// @returns what is wrong with it.
-std::optional<problem> read_ttl(const std::string& name, const std::string& text, uint64_t& ttl_ms) {
-  constexpr uint64_t longest = uint64_t{1} << 50; // Milliseconds; some 35,000 years.
-  uint64_t number = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  auto unit = name == "ttl" ? 1000U : 1U;
-  if (error != std::errc{} || end != text.data() + text.size() || number == 0 || number > longest / unit)
-    return make_problem("bad_parameter", fmt::format("{}={} (allowed: a whole number of {} from 1 up)", name,
-                                                     text.substr(0, 64), unit == 1 ? "milliseconds" : "seconds"));
-  ttl_ms = number * unit;
-  return std::nullopt;
-}
-
-std::optional<problem> read_level(const std::string& name, const std::string& text, const protocol::bucket& bucket,
-                                  protocol::quorum_level& level) {
-  auto parsed = protocol::quorum_level::parse(text);
-  auto most = std::min(bucket.n, protocol::copies_max);
-  if (!parsed || !parsed->resolve(most, 1))
-    return make_problem("bad_parameter", fmt::format("{}={} (allowed: one, quorum, all, local, or 1 to {})", name,
-                                                     text.substr(0, 64), most));
-  if (parsed->is_local() && bucket.zones.n_per_zone == 0)
-    return make_problem(
-        "bad_parameter",
-        fmt::format("{}=local needs replicas in each zone: bucket '{}' has no n_per_zone", name, bucket.name));
-  level = *parsed;
-  return std::nullopt;
+/// Reads the method, the key, the conditions and the body.
+std::variant<key_operation, problem> operation_of(const request& asked, std::string key) {
+  if (asked.method() == beast_http::verb::post)
+    return operation_in(asked, std::move(key));
+  key_operation what;
+  what.what = asked.method() == beast_http::verb::put       ? kind::put
+              : asked.method() == beast_http::verb::delete_ ? kind::remove
+                                                            : kind::get;
+  what.key = std::move(key);
+  auto if_match = if_match_of(asked);
+  auto if_none_match = header(asked, field::if_none_match);
+  what.if_absent = if_none_match == "*" && what.what == kind::put;
+  if (!if_match || (what.what != kind::get && !if_none_match.empty() && !what.if_absent))
+    return make_problem("bad_parameter", "a condition that is not known (allowed: If-Match with one strong ETag or *, "
+                                         "If-None-Match: * with PUT)");
+  what.if_match = what.what == kind::get ? "" : std::move(*if_match);
+  if (what.what == kind::put)
+    what.value = asked.body();
+  return what;
 }
 
 /// The elements of all session headers. Empty ones are ignored (RFC 9110 §5.6.1).
@@ -132,47 +124,13 @@ void data_service::tell_buckets(const exchange_ptr& to, const acl::user& who) co
     } else {
       row["r"] = b.r;
       row["w"] = b.w;
+      if (b.has_owner_quorums())
+        row.update({{"pr", b.pr}, {"pw", b.pw}});
       row["conflict"] = protocol::word_of(b.conflict);
     }
     all.push_back(std::move(row));
   }
   to->answer(make_response(to->asked(), status::ok, "application/json", to_text({{"buckets", std::move(all)}})));
-}
-
-bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucket& bucket, key_operation& what) const {
-  auto puts = what.what == kind::put;
-  auto reads = what.what == kind::get;
-  auto quorums = !resp::route_of(bucket).is_atomic();
-  auto pages = reads && (!quorums || bucket.is_convergent());
-  for (const auto& [name, value] : to->where().parameters) {
-    auto* level = reads && name == "r"     ? &what.quorums.read
-                  : reads && name == "pr"  ? &what.quorums.read_owners
-                  : !reads && name == "w"  ? &what.quorums.write
-                  : !reads && name == "pw" ? &what.quorums.write_owners
-                                           : nullptr;
-    std::optional<problem> wrong;
-    if (puts && (name == "ttl" || name == "ttl_ms"))
-      wrong = read_ttl(name, value, what.ttl_ms);
-    else if (pages && (name == "cursor" || name == "limit"))
-      wrong = name == "cursor" ? read_cursor(value, what.page) : read_limit(value, what.page);
-    else if (quorums && level != nullptr)
-      wrong = read_level(name, value, bucket, *level);
-    else
-      wrong = make_problem("bad_parameter", fmt::format("unknown parameter '{}' (allowed: {}{}{})", name.substr(0, 64),
-                                                        puts      ? "ttl, ttl_ms"
-                                                        : pages   ? "cursor, limit"
-                                                        : quorums ? ""
-                                                                  : "none",
-                                                        (puts || pages) && quorums ? ", " : "",
-                                                        !quorums ? ""
-                                                        : reads  ? "r, pr"
-                                                                 : "w, pw"));
-    if (wrong) {
-      to->answer(refuse(to->asked(), *wrong));
-      return false;
-    }
-  }
-  return true;
 }
 
 /// An operation on one key, from its first request to the response.
@@ -203,7 +161,7 @@ struct data_service::single : std::enable_shared_from_this<single> {
     auto step = next_step(*who, bucket, service.env_.opts().partitions, what, std::move(reply));
     if (auto* request = std::get_if<client_request>(&step))
       return ask(std::move(*request));
-    auto r = service.to_response(to->asked(), std::get<key_result>(std::move(step)));
+    auto r = service.to_response(to->asked(), bucket, what.what == kind::get, std::get<key_result>(std::move(step)));
     service.tell_session(r, *session, bucket);
     to->answer(std::move(r));
   }
@@ -223,25 +181,14 @@ void data_service::one_key(const exchange_ptr& to, const acl::user_ptr& who) {
   if (bucket == nullptr)
     return;
   const auto& asked = to->asked();
-  key_operation what;
-  what.what = asked.method() == beast_http::verb::put       ? kind::put
-              : asked.method() == beast_http::verb::delete_ ? kind::remove
-                                                            : kind::get;
-  what.key = key_in(to->where());
+  auto parsed = operation_of(asked, key_in(to->where()));
+  if (auto* wrong = std::get_if<problem>(&parsed))
+    return to->answer(refuse(asked, *wrong));
+  auto& what = std::get<key_operation>(parsed);
+  if (auto wrong = read_key_parameters(to->where(), *bucket, what))
+    return to->answer(refuse(asked, *wrong));
   if (auto wrong = may_begin_now(*who, *bucket, what))
     return to->answer(refuse(asked, *wrong));
-  if (!read_parameters(to, *bucket, what))
-    return;
-  auto if_match = if_match_of(asked);
-  auto if_none_match = header(asked, field::if_none_match);
-  what.if_absent = if_none_match == "*" && what.what == kind::put;
-  if (!if_match || (what.what != kind::get && !if_none_match.empty() && !what.if_absent))
-    return to->answer(
-        refuse(asked, make_problem("bad_parameter", "a condition that is not known (allowed: If-Match "
-                                                    "with one strong ETag or *, If-None-Match: * with PUT)")));
-  what.if_match = what.what == kind::get ? "" : std::move(*if_match);
-  if (what.what == kind::put)
-    what.value = asked.body();
   auto session = session_of(asked);
   if (auto* wrong = std::get_if<problem>(&session))
     return to->answer(refuse(asked, *wrong));
@@ -271,9 +218,10 @@ void data_service::keep_trace(const protocol::bucket& bucket, const std::string&
     kept.micros = micros;
     kept.bucket = bucket.name;
     kept.user = user;
-    kept.arguments = {what.what == kind::get   ? "GET"
-                      : what.what == kind::put ? "PUT"
-                                               : "DELETE",
+    kept.arguments = {what.what == kind::get      ? "GET"
+                      : what.what == kind::put    ? "PUT"
+                      : what.what == kind::remove ? "DELETE"
+                                                  : to_upper(what.command.front()),
                       what.key.substr(0, key_shown_max)};
     kept.client = "HTTP";
   });
@@ -282,16 +230,10 @@ void data_service::keep_trace(const protocol::bucket& bucket, const std::string&
 namespace {
 
 /// Several values of one key: as JSON or, if the client asks for that, as they are.
-response siblings(const request& asked, const std::vector<client_value>& values) {
-  if (header(asked, field::accept).find("multipart/mixed") == std::string::npos) {
-    auto all = ordered_json::array();
-    for (const auto& v : values) {
-      ordered_json row;
-      put_bytes(row, "value", v.value);
-      all.push_back(std::move(row));
-    }
-    return make_response(asked, status::multiple_choices, "application/json", to_text({{"siblings", std::move(all)}}));
-  }
+response siblings(const request& asked, const std::vector<client_value>& values, uint64_t now_ms) {
+  if (header(asked, field::accept).find("multipart/mixed") == std::string::npos)
+    return make_response(asked, status::multiple_choices, "application/json",
+                         to_text({{"siblings", siblings_json(values, now_ms)}}));
   std::string boundary = "crema"; // Of which no value has a line.
   auto is_in_a_value = [&] {
     for (const auto& v : values)
@@ -302,19 +244,31 @@ response siblings(const request& asked, const std::vector<client_value>& values)
   while (is_in_a_value())
     boundary += "-x";
   std::string body;
-  for (const auto& v : values)
-    body.append("--").append(boundary).append("\r\nContent-Type: application/octet-stream\r\n\r\n").append(v.value) +=
-        "\r\n";
+  for (const auto& v : values) {
+    body += fmt::format("--{}\r\nContent-Type: application/octet-stream\r\n{}: {}\r\n", boundary,
+                        std::string{time_header}, to_micros(v.time));
+    if (v.expires_at > now_ms)
+      body += fmt::format("{}: {}\r\n", std::string{ttl_header}, v.expires_at - now_ms);
+    body.append("\r\n").append(v.value).append("\r\n");
+  }
   body += "--" + boundary + "--\r\n";
   return make_response(asked, status::multiple_choices, "multipart/mixed; boundary=" + boundary, std::move(body));
 }
 
 } // namespace
 
-response data_service::to_response(const request& asked, key_result&& result) const {
+response data_service::to_response(const request& asked, const protocol::bucket& bucket, bool reads,
+                                   key_result&& result) const {
+  auto with_etag = [&result](response r) {
+    if (!result.etag.empty())
+      r.set(field::etag, "\"" + result.etag + "\"");
+    return r;
+  };
   if (result.failed)
-    return refuse(asked, *result.failed);
-  auto reads = asked.method() == beast_http::verb::get || asked.method() == beast_http::verb::head;
+    return with_etag(refuse(asked, *result.failed));
+  if (result.of_update)
+    return make_response(asked, status::ok, "application/json", to_text(*result.of_update));
+  auto now = env_.cluster_ms();
   if (auto wanted = if_match_of(asked).value_or("");
       reads && !wanted.empty() && wanted != "*" && !same_value(wanted, result.etag))
     return refuse(asked, make_problem("changed", "the key is not as the condition says"));
@@ -326,12 +280,12 @@ response data_service::to_response(const request& asked, key_result&& result) co
            : result.page ? make_response(asked, status::ok, "application/json", exact_json_text(*result.page) + "\n")
            : result.values.size() == 1
                ? make_response(asked, status::ok, "application/octet-stream", std::move(result.values.front().value))
-               : siblings(asked, result.values);
-  if (!result.etag.empty())
-    r.set(field::etag, "\"" + result.etag + "\"");
-  if (auto now = env_.cluster_ms(); expires_at > now)
+               : siblings(asked, result.values, now);
+  if (expires_at > now)
     r.set(ttl_header, std::to_string(expires_at - now));
-  return r;
+  if (result.values.size() == 1 && bucket.conflict == conflict_rule::siblings)
+    r.set(time_header, std::to_string(to_micros(result.values.front().time)));
+  return with_etag(std::move(r));
 }
 
 } // namespace crema::gateway::http

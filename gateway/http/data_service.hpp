@@ -21,7 +21,7 @@ public:
 
   /// GET /buckets
   void tell_buckets(const exchange_ptr& to, const acl::user& who) const;
-  /// GET, PUT, DELETE /buckets/{bucket}/keys/{key}
+  /// GET, PUT, POST, DELETE /buckets/{bucket}/keys/{key}
   void one_key(const exchange_ptr& to, const acl::user_ptr& who);
   /// POST /buckets/{bucket}/keys
   void many_keys(const exchange_ptr& to, const acl::user_ptr& who);
@@ -43,9 +43,7 @@ private:
   /// As may_begin(), and refuses what CLIENT PAUSE holds back.
   std::optional<problem> may_begin_now(const acl::user& who, const protocol::bucket& bucket,
                                        const key_operation& what) const;
-  /// Of the path. @returns false, and answers, if something is wrong.
-  bool read_parameters(const exchange_ptr& to, const protocol::bucket& bucket, key_operation& what) const;
-  response to_response(const request& asked, key_result&& result) const;
+  response to_response(const request& asked, const protocol::bucket& bucket, bool reads, key_result&& result) const;
   /// For KV.TRACE, if it failed or took long. @param began_us by the steady clock.
   void keep_trace(const protocol::bucket& bucket, const std::string& user, const key_operation& what, uint64_t began_us,
                   const client_reply& reply) const;

@@ -1,98 +1,24 @@
 // POST /buckets/{bucket}/keys: a list of operations, each on a key of its own and by itself.
-#include "config/json_size.hpp"
 #include "config/json_text.hpp"
-#include "gateway/http/body_text.hpp"
 #include "gateway/http/collection_page.hpp"
 #include "gateway/http/data_service.hpp"
+#include "gateway/http/operation_json.hpp"
+#include "gateway/http/parameters.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include <set>
 #include <utility>
 
 namespace crema::gateway::http {
 
 namespace {
 
-using nlohmann::json;
 using nlohmann::ordered_json;
 using kind = key_operation::kind;
 
-constexpr size_t operations_max = 10'000;
 constexpr size_t at_once_max = 128;
 constexpr size_t values_bytes_max = size_t{64} << 20;
-
-struct malformed {
-  std::string why;
-};
-
-key_operation parse_operation(const json& x) {
-  if (!x.is_object())
-    throw malformed{"is no object"};
-  key_operation result;
-  auto op = x.value("op", json{});
-  if (op == "get")
-    result.what = kind::get;
-  else if (op == "put")
-    result.what = kind::put;
-  else if (op == "delete")
-    result.what = kind::remove;
-  else
-    throw malformed{"has no op (allowed: get, put, delete)"};
-  auto key = get_bytes(x, "key");
-  auto value = get_bytes(x, "value");
-  if (!key)
-    throw malformed{"has no key, or no valid one (allowed: key as text, or key_base64)"};
-  if (value.has_value() != (result.what == kind::put))
-    throw malformed{"needs a value if it is a put, and else none (allowed: value as text, or value_base64)"};
-  result.key = std::move(*key);
-  result.value = std::move(value).value_or("");
-  for (const auto& [name, field] : x.items()) {
-    std::optional<problem> wrong;
-    if (name == "ttl_ms" && result.what == kind::put && field.is_number_unsigned() && field > 0)
-      result.ttl_ms = field;
-    else if (name == "if_match" && result.what != kind::get && field.is_string() &&
-             !field.get_ref<const std::string&>().empty())
-      result.if_match = field;
-    else if (name == "cursor" && result.what == kind::get && field.is_string())
-      wrong = read_cursor(field.get_ref<const std::string&>(), result.page);
-    else if (name == "limit" && result.what == kind::get && field.is_number_unsigned())
-      wrong = read_limit(std::to_string(field.get<uint64_t>()), result.page);
-    else if (name != "op" && name != "key" && name != "key_base64" &&
-             (result.what != kind::put || (name != "value" && name != "value_base64")))
-      throw malformed{"has a field '" + name.substr(0, 64) +
-                      "' (allowed: op, key, value; ttl_ms, if_match, cursor and limit where they mean something)"};
-    if (wrong)
-      throw malformed{"has " + wrong->message};
-  }
-  return result;
-}
-
-/// @throws malformed
-std::vector<key_operation> parse_operations(const std::string& body) {
-  constexpr size_t depth_max = 8, values_per_operation = 10; // More than are valid: the errors below say more.
-  auto all = json_fits(body, depth_max, values_per_operation * operations_max) ? parse_json(body) : json{};
-  if (!all.is_array() || all.size() > operations_max)
-    throw malformed{fmt::format("the body is no list of up to {} operations", operations_max)};
-  std::vector<key_operation> result;
-  std::set<std::string_view> written, read;
-  result.reserve(all.size()); // The names of keys are looked at below.
-  for (const auto& x : all) {
-    try {
-      result.push_back(parse_operation(x));
-    } catch (const malformed& m) {
-      throw malformed{fmt::format("operation {} {}", result.size() + 1, m.why)};
-    }
-    const auto& last = result.back();
-    auto writes = last.what != kind::get;
-    if (written.count(last.key) > 0 || (writes && read.count(last.key) > 0))
-      throw malformed{fmt::format("operation {} is about a key that another one writes: their order is not promised",
-                                  result.size())};
-    (writes ? written : read).insert(last.key);
-  }
-  return result;
-}
 
 } // namespace
 
@@ -208,31 +134,40 @@ struct data_service::many : std::enable_shared_from_this<many> {
     ask(std::move(requests), std::move(places));
   }
 
-  void fail(size_t place, const problem& x) {
-    results[place] = to_json(x);
-    results[place]["status"] = static_cast<unsigned>(x.kind->answer);
+  static ordered_json row_of_problem(const problem& x) {
+    auto row = to_json(x);
+    row["status"] = static_cast<unsigned>(x.kind->answer);
+    return row;
   }
+
+  ordered_json row_of_result(const key_result& x) const {
+    ordered_json row{{"status", x.values.size() > 1 ? 300 : x.values.empty() && !x.of_update ? 204 : 200}};
+    auto now = service.env_.cluster_ms();
+    if (x.of_update) {
+      row.update(*x.of_update);
+    } else if (x.page) {
+      row.update(*x.page);
+      if (auto expires_at = x.values.front().expires_at; expires_at > now)
+        row["ttl_ms"] = expires_at - now;
+    } else if (x.values.size() == 1) {
+      put_value(row, x.values.front(), bucket.conflict == conflict_rule::siblings, now);
+    } else if (!x.values.empty()) {
+      row["siblings"] = siblings_json(x.values, now);
+    }
+    return row;
+  }
+
+  void fail(size_t place, const problem& x) { results[place] = row_of_problem(x); }
 
   void note(size_t place, key_result&& x) {
     bytes -= std::exchange(sizes[place], x.page_bytes);
     for (const auto& v : x.values)
       sizes[place] += v.value.size();
     bytes += sizes[place];
-    if (x.failed)
-      return fail(place, *x.failed);
-    if (!x.values.empty() && bytes > values_bytes_max)
+    if (!x.failed && !x.values.empty() && bytes > values_bytes_max)
       return fail(place, make_problem("too_big", fmt::format("the values have more than {} MiB together: ask for fewer",
                                                              values_bytes_max >> 20)));
-    ordered_json row{{"status", x.values.empty() ? 204 : x.values.size() == 1 ? 200 : 300}};
-    if (x.page)
-      row.update(*x.page);
-    else if (x.values.size() == 1)
-      put_bytes(row, "value", x.values.front().value);
-    for (size_t i = 0; x.values.size() > 1 && i < x.values.size(); ++i)
-      put_bytes(row["siblings"].emplace_back(), "value", x.values[i].value);
-    auto now = service.env_.cluster_ms();
-    if (x.values.size() == 1 && x.values.front().expires_at > now)
-      row["ttl_ms"] = x.values.front().expires_at - now;
+    auto row = x.failed ? row_of_problem(*x.failed) : row_of_result(x);
     if (!x.etag.empty())
       row["etag"] = x.etag;
     results[place] = std::move(row);
@@ -251,23 +186,20 @@ void data_service::many_keys(const exchange_ptr& to, const acl::user_ptr& who) {
   const auto* bucket = bucket_of(to);
   if (bucket == nullptr)
     return;
-  // No page of another site can send this type without asking first.
-  if (auto type = asked[field::content_type]; type.substr(0, 16) != "application/json")
-    return to->answer(refuse(asked, make_problem("wrong_type", "the body is to be JSON")));
-  if (!to->where().parameters.empty() || asked.count(field::if_match) + asked.count(field::if_none_match) > 0)
-    return to->answer(
-        refuse(asked, make_problem("bad_parameter", "a list of operations takes no parameters or conditions (allowed: "
-                                                    "ttl_ms and if_match in each operation)")));
+  auto parsed = operations_in(asked);
+  if (auto* wrong = std::get_if<problem>(&parsed))
+    return to->answer(refuse(asked, *wrong));
+  resp::quorum_choice quorums;
+  if (auto wrong = read_batch_parameters(to->where(), *bucket, quorums))
+    return to->answer(refuse(asked, *wrong));
   auto session = session_of(asked);
   if (auto* wrong = std::get_if<problem>(&session))
     return to->answer(refuse(asked, *wrong));
-  try {
-    auto all = parse_operations(asked.body());
-    std::make_shared<many>(*this, to, *bucket, who, std::get<std::shared_ptr<told_session>>(session), std::move(all))
-        ->go_on();
-  } catch (const malformed& m) {
-    to->answer(refuse(asked, make_problem("bad_request", m.why)));
-  }
+  auto& all = std::get<std::vector<key_operation>>(parsed);
+  for (auto& x : all)
+    x.quorums = quorums;
+  std::make_shared<many>(*this, to, *bucket, who, std::get<std::shared_ptr<told_session>>(session), std::move(all))
+      ->go_on();
 }
 
 } // namespace crema::gateway::http

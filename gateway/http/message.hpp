@@ -20,6 +20,7 @@ using beast_http::status;
 /// Headers of our own.
 constexpr boost::beast::string_view session_header{"Crema-Session"}; ///< What a client has seen in causal buckets.
 constexpr boost::beast::string_view ttl_header{"Crema-TTL-Ms"};      ///< What is left until a value expires.
+constexpr boost::beast::string_view time_header{"Crema-Time-Us"};    ///< When a sibling was written.
 
 /// Empty: there is none.
 inline std::string_view header(const request& asked, field name) {

@@ -31,7 +31,9 @@ const std::vector<problem_kind>& all_problems() {
       {"wrong_method", status::method_not_allowed, "the header Allow lists the methods"},
       {"changed", status::precondition_failed, "read the key again, and retry with its new ETag"},
       {"needs_strong_bucket", status::conflict,
-       "use a bucket of mode strong; in one with siblings If-Match takes the ETag of a read"},
+       "use a strong bucket ('crema ctl bucket create NAME mode=strong'); in one with siblings, If-Match takes the "
+       "ETag of a read, also of a 404"},
+      {"wrong_value", status::conflict, "read the key: the operation does not fit its type or its value"},
       {"too_many_siblings", status::conflict, "read the key, merge its values, and write with If-Match"},
       {"too_big", status::payload_too_large, "the message says how much is allowed"},
       {"header_too_big", status::request_header_fields_too_large, "shorten the headers or the path"},
@@ -39,7 +41,8 @@ const std::vector<problem_kind>& all_problems() {
       {"wrong_expectation", status::expectation_failed, "only Expect: 100-continue is known"},
       {"session_lost", status::conflict, "begin a new session: leave the header out"},
       {"no_quorum", status::service_unavailable,
-       "ask again when more nodes are up ('crema ctl status' lists them), or with a lower r or w"},
+       "ask again when more nodes are up ('crema ctl status' lists them); in an eventual or causal bucket, also with "
+       "lower quorums: the parameters r and pr, and w and pw for a write"},
       {"unseen", status::service_unavailable,
        "ask again when the nodes that the message names are back, or begin a new session: leave the header out"},
       {"busy", status::service_unavailable, "ask again later, with fewer requests at a time"},

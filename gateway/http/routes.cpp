@@ -33,7 +33,7 @@ const std::vector<route>& all_routes() {
       {page::openapi, "/openapi.json", "GET, HEAD", 0, false, false, true},
       {page::buckets, "/buckets", "GET, HEAD", 0, true, true},
       {page::keys, "/buckets/{bucket}/keys", "GET, HEAD, POST", many_keys_bytes_max, true, true},
-      {page::key, "/buckets/{bucket}/keys/{key}", "GET, HEAD, PUT, DELETE", value_bytes_max, true, true},
+      {page::key, "/buckets/{bucket}/keys/{key}", "GET, HEAD, PUT, POST, DELETE", value_bytes_max, true, true},
   };
   return all;
 }
