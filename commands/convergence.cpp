@@ -11,12 +11,18 @@ bool replaces_key(const command_spec& spec, const handler& run) {
 /// The options of ZADD, some of which GEOADD has too.
 struct member_options {
   std::string_view condition{};
+  score_bound bound = score_bound::none;
   bool increments = false;
 
   bool take_from(argument_reader& in) {
-    for (std::string_view word : {"nx", "xx", "gt", "lt"})
+    for (std::string_view word : {"nx", "xx"})
       if (in.take(word)) {
         condition = word;
+        return true;
+      }
+    for (auto [word, meaning] : {std::pair{"gt", score_bound::at_least}, {"lt", score_bound::at_most}})
+      if (in.take(word)) {
+        bound = meaning;
         return true;
       }
     if (in.take("incr"))
@@ -84,14 +90,18 @@ key_access access_of(const data_command& command, argument_reader in) {
   if (column.what == effect::merges) {
     access.needs_string = false;
     auto& elements = access.elements.emplace();
-    for (in.skip(2); in.more();)
+    for (in.skip(2); command.takes_one_key() && in.more();)
       elements.push_back(in.next());
   }
   if (column.needs != key_part::members)
     return access;
   in.skip(2);
-  if (take_member_options(column, in).increments)
+  auto options = take_member_options(column, in);
+  if (options.increments)
     access.what = effect::adds;
+  access.bound = options.bound;
+  for (auto scores = in; access.bound != score_bound::none && scores.more(); scores.skip(column.step - 1U))
+    access.scores.push_back(scores.next());
   for (in.skip(column.offset); in.more(); in.skip(column.step - 1U))
     access.members.push_back(in.next());
   return access;
@@ -116,7 +126,8 @@ std::string refused_option(const data_command& command, const argument_views& ar
     return keys > 1 ? "STORE" : "";
   }
   argument_reader in{args, 2};
-  return to_upper(take_member_options(command.converges, in).condition);
+  auto options = take_member_options(command.converges, in);
+  return options.increments && options.bound != score_bound::none ? "INCR and GT or LT" : to_upper(options.condition);
 }
 
 } // namespace crema::commands

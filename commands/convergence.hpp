@@ -2,6 +2,7 @@
 // of the key that the handler needs, and the way in which its change is written.
 #pragma once
 
+#include "commands/score_bound.hpp"
 #include "commands/table.hpp"
 
 namespace crema::commands {
@@ -27,12 +28,17 @@ inline constexpr convergent_limit convergent_max{262'144, uint64_t{32} << 20, "s
 inline constexpr convergent_limit convergent_max_in_upgrade{
     16'384, uint64_t{1} << 20, "the limit rises once all members have been started with this release"};
 
+/// In a crdt bucket, the gateway reads the sources of PFMERGE, and sends this command with the key and their union.
+constexpr std::string_view merge_of_sketch = "pfmerge";
+
 /// What one call of a command does with its key.
 struct key_access {
   effect what = effect::reads;
   bool needs_all = false, needs_string = false, needs_size = false;
   std::vector<std::string_view> members{};                 ///< They point into the arguments, and are in their order.
-  std::optional<std::vector<std::string_view>> elements{}; ///< The elements that PFADD adds.
+  std::optional<std::vector<std::string_view>> elements{}; ///< The elements that PFADD adds. PFMERGE has none.
+  score_bound bound = score_bound::none;
+  std::vector<std::string_view> scores{}; ///< With a bound, one per member.
 
   bool writes() const { return what != effect::reads && what != effect::counts; }
   /// Adds the next command of a transaction. `what` then tells only whether the transaction may replace the key.

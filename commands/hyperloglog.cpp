@@ -69,7 +69,7 @@ void add_hyperloglog_commands(data_table& table) {
     {"pfcount", -2, readonly, keys_from(1, read_write | accesses), pfcount, "2.8.9",
      "Estimate the number of distinct elements"},
     {"pfmerge", -2, write | denyoom, key(1, insert_into | accesses) + keys_from(2, read_value), pfmerge, "2.8.9",
-     "Merge HyperLogLogs into the first one"},
+     "Merge HyperLogLogs into the first one", on_string(effect::merges)},
   });
   // clang-format on
 }

@@ -65,6 +65,9 @@ constexpr uint16_t first_with_lock_modes = 31, first_with_read_rounds = 31, firs
 constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31, first_with_victim_offers = 31;
 constexpr uint16_t first_with_partial_vacating = 32, first_with_damaged_vnodes = 32;
 constexpr uint16_t first_with_message_pieces = 32;
+/// The delta of a causal increment has the dependencies of the earlier increments that its total includes.
+constexpr uint16_t first_with_counted_pasts = 32;
+constexpr uint16_t first_with_score_bounds = 32;
 constexpr uint16_t first_with_confirmed_copies = 32, first_with_roll_calls = 32;
 constexpr uint16_t first_with_sloppy_listings = 32;
 constexpr uint16_t first_with_sibling_amendments = 32, first_with_amending_tombstones = 32;

@@ -100,6 +100,8 @@ namespace crema::protocol {
   BUG(oldest_cell_shown) \
   BUG(increment_repeated) \
   BUG(total_from_read) \
+  BUG(reply_from_read) \
+  BUG(newest_score_wins) \
   BUG(removal_drops_runs) \
   BUG(reset_run_continued) \
   BUG(fallback_run_continued) \

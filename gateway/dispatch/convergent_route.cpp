@@ -1,7 +1,9 @@
 #include "gateway/dispatch/convergent_route.hpp"
 
 #include "commands/convergence.hpp"
+#include "commands/hyperloglog_sketch.hpp"
 #include "gateway/client/route.hpp"
+#include "gateway/dispatch/multi_key_command.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/quorum_route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -51,6 +53,35 @@ bool is_plain_write(const call& c) {
   return c.spec.has(flag::puts_pairs | flag::removes);
 }
 
+/// PFMERGE adds the union of its sources to its first key, as PFADD adds elements.
+class sketch_union final : public write_of_reads {
+public:
+  sketch_union(const protocol::bucket& bucket, std::string_view key) : write_(convergent_request(bucket, key, {})) {}
+
+  result<void> add(const client_value& value) override {
+    if (value.type != 0)
+      return commands::wrong_type();
+    return sketch_.merge(value.value);
+  }
+  client_request request() override {
+    auto encoded = sketch_.encode();
+    write_.value =
+        protocol::strong::encode_command(commands::argument_views{commands::merge_of_sketch, write_.key, encoded});
+    return std::move(write_);
+  }
+
+private:
+  client_request write_;
+  commands::hyperloglog_sketch sketch_;
+};
+
+result<void> merge_sources(call& c, std::string_view key) {
+  client_request each;
+  each.bucket = c.client.bucket().id;
+  each.value = protocol::convergent::selection{{}, true}.encode();
+  return write_after_reads(c, std::move(each), std::make_unique<sketch_union>(c.client.bucket(), key));
+}
+
 class crdt_route final : public route {
 public:
   explicit crdt_route(const route& quorums) : quorums_(quorums) {}
@@ -93,6 +124,8 @@ public:
     CREMA_CHECK(check_program_size(c, access));
     if (is_queued)
       return queue_on_one_key(c, key);
+    if (c.spec.name == commands::merge_of_sketch && c.args.size() > 2)
+      return merge_sources(c, key);
     c.requests.ask(c, convergent_request(c.client.bucket(), key, protocol::strong::encode_command(c.args)),
                    write_primary_reply());
     return {};

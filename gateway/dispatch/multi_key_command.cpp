@@ -20,7 +20,7 @@ namespace {
 
 constexpr size_t collected_bytes_max = size_t{64} << 20;
 
-constexpr uint32_t long_read_part = UINT32_MAX, next_step_part = UINT32_MAX - 1;
+constexpr uint32_t long_read_part = UINT32_MAX, next_step_part = UINT32_MAX - 1, last_write_part = UINT32_MAX - 2;
 /// A command with more keys than this runs alone, so its session does not change between the steps.
 constexpr size_t session_reads_per_step = arguments_locked_max;
 constexpr uint64_t inline_read_units_max = 20'000'000;
@@ -138,9 +138,10 @@ private:
 class multi_key_command {
 public:
   /// @param keys their positions in the arguments.
-  multi_key_command(const call& c, client_request each, std::vector<uint32_t> keys)
+  multi_key_command(const call& c, client_request each, std::vector<uint32_t> keys,
+                    std::unique_ptr<write_of_reads> last_write)
       : args_(c), keys_(std::move(keys)), each_(std::move(each)), written_(reads() ? 0 : keys_.size()),
-        filter_(member_filter::of(c, keys_)) {
+        filter_(member_filter::of(c, keys_)), last_write_(std::move(last_write)) {
     if (filter_)
       each_.value = member_filter::first_selection();
     values_.reserve(reads() ? args_.size() : 0);
@@ -165,6 +166,10 @@ public:
   bool on_reply(completion& done) {
     if (write_long_read(done))
       return true;
+    if (done.part == last_write_part) {
+      done.reply.status == errc::ok ? done.write_encoded() : done.out.error(done.failure_line(true));
+      return true;
+    }
     --outstanding_;
     if (done.part != next_step_part)
       take_reply(done);
@@ -175,6 +180,10 @@ public:
     if (outstanding_ > 0)
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
+    if (done.reply.status == errc::ok && last_write_) {
+      done.requests.send({done.sequence, last_write_part}, last_write_->request(), true);
+      return false;
+    }
     if (done.reply.status == errc::ok && reads() && !done.command.spec->has(flag::returns_values))
       return run_command(done);
     write(done);
@@ -248,7 +257,11 @@ private:
       return note_failure(part, reply.to_failure());
     ++succeeded_;
     existed_ += reply.existed ? 1 : 0;
-    if (values_.empty())
+    if (last_write_ && !reply.values.empty()) {
+      if (auto added = last_write_->add(reply.values.front()); !added)
+        note_failure(part, std::move(added.error()));
+    }
+    if (values_.empty() || last_write_)
       return;
     auto& value = values_[keys_[part]]; // A repeated read may return another value.
     value_bytes_ -= value ? value->value.size() : 0;
@@ -316,6 +329,7 @@ private:
   client_request each_;
   key_set written_;
   std::unique_ptr<member_filter> filter_;
+  std::unique_ptr<write_of_reads> last_write_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
   size_t taken_ = 0, repeated_ = 0, answered_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
   bool is_consistent_ = false;
@@ -324,9 +338,7 @@ private:
   client_reply failure_; // Also holds the explanation of a request that failed, or else of one that was slow.
 };
 
-} // namespace
-
-result<void> run_on_each_key(call& c, client_request each) {
+result<void> begin_on_keys(call& c, client_request each, std::unique_ptr<write_of_reads> last_write) {
   std::vector<uint32_t> keys;
   keys.reserve(c.args.size());
   c.spec.for_each_key(c.args, [&keys](size_t i, unsigned /*use*/) { keys.push_back(static_cast<uint32_t>(i)); });
@@ -335,13 +347,23 @@ result<void> run_on_each_key(call& c, client_request each) {
     if (each.what == client_request::kind::put)
       CREMA_CHECK(check_value(c.args[i + 1]));
   }
-  auto state = std::make_shared<multi_key_command>(c, std::move(each), std::move(keys));
+  if (last_write)
+    keys.erase(keys.begin());
+  auto state = std::make_shared<multi_key_command>(c, std::move(each), std::move(keys), std::move(last_write));
   auto sequence = c.requests.begin_with_keys(c, [state](completion& done) { return state->on_reply(done); });
   auto& command = c.requests.in_flight().at(sequence);
   command.sizes_reads = true;
   c.requests.in_flight().lock(command);
   state->send_more(c.requests, sequence);
   return {};
+}
+
+} // namespace
+
+result<void> run_on_each_key(call& c, client_request each) { return begin_on_keys(c, std::move(each), nullptr); }
+
+result<void> write_after_reads(call& c, client_request each, std::unique_ptr<write_of_reads> write) {
+  return begin_on_keys(c, std::move(each), std::move(write));
 }
 
 size_t weight_of_read(const client_reply& reply) {

@@ -11,6 +11,18 @@ constexpr size_t keys_in_flight_max = 128;
 /// @param each the request for every key, without the key and the value.
 result<void> run_on_each_key(call& c, client_request each);
 
+/// Makes one write of the values of several keys.
+class write_of_reads {
+public:
+  virtual ~write_of_reads() = default;
+  /// Receives each value that exists, in any order. A causal session may read a key more than once.
+  virtual result<void> add(const client_value& value) = 0;
+  /// A request whose reply is the encoded reply to the command.
+  virtual client_request request() = 0;
+};
+/// Reads each key but the first, and then sends the write.
+result<void> write_after_reads(call& c, client_request each, std::unique_ptr<write_of_reads> write);
+
 /// The size of a read for the pipeline's window. It includes the work that each member of a collection causes.
 size_t weight_of_read(const client_reply& reply);
 

@@ -1,6 +1,7 @@
 #include "protocol/convergent/draft.hpp"
 
 #include "base/pause_point.hpp"
+#include "commands/collections/sorted_set.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -192,6 +193,26 @@ private:
     end_slot(slot.name, is_other_type, spares_expired);
   }
 
+  /// Rule V11. The score counts if the better ones are lost, or have been removed where this read did not look. Its
+  /// cell replaces only worse ones with the same bound. @returns false if the shown score has to be written again
+  /// instead.
+  bool add_outranked(const slot_name& name, const slot_change& change) {
+    constexpr size_t cells_max = 8;
+    using commands::sorted_set;
+    auto is_opposite = [&](const cell& x) { return x.bound != commands::score_bound::none && x.bound != change.bound; };
+    auto stays = [&](const cell& x) {
+      return x.bound != change.bound ||
+             changes_score(x.bound, sorted_set::score_in(x.value), sorted_set::score_in(*change.outranked));
+    };
+    if (!found_.runs.empty() || any_of(found_.cells, is_opposite) ||
+        static_cast<size_t>(count_if(found_.cells, stays)) >= cells_max)
+      return false;
+    erase_if(found_.cells, stays);
+    written_ = {{{{}, 0, view_.now_ms, 0, false, *change.outranked, copy_, change.bound}}};
+    end_slot(name, true, true);
+    return true;
+  }
+
   void add_named(const slot_name& name, const slot_change& change) {
     take_slot(name);
     begin_slot(change.assigns, change.increment.has_value());
@@ -202,8 +223,10 @@ private:
     auto position = old.position;
     if (name.kind == slot_kind::hash && (old.count == 0 || change.was_removed))
       position = view_.shown.position + change.rank;
+    if (change.outranked && !change.increment && add_outranked(name, change))
+      return;
     if (change.value)
-      written_.cells.push_back({{}, 0, view_.now_ms, position, change.is_sketch, *change.value, copy_});
+      written_.cells.push_back({{}, 0, view_.now_ms, position, change.is_sketch, *change.value, copy_, change.bound});
     if (const auto& x = change.increment) {
       written_.join_run({{}, {0, 0, x->sum}, {}, view_.now_ms, position, x->is_float, copy_});
       if (planted(bug::total_from_read))

@@ -16,6 +16,8 @@ struct slot_change {
   std::optional<slot_number> increment{}; ///< Follows the assignment.
   uint64_t rank = 0;                      ///< Orders the fields that the write adds to a hash, from 1.
   bool was_removed = false;               ///< A field that is removed and added again moves to the end.
+  commands::score_bound bound = commands::score_bound::none;
+  std::optional<std::string> outranked{}; ///< The score that a ZADD with a bound has named, if `value` is better.
 };
 
 struct draft {

@@ -61,6 +61,31 @@ std::optional<write_plan> plan_without_runs(const key_view& view, std::string_vi
   return write_plan{{}, {}, view.exists(), next->encode()};
 }
 
+commands::reply execute_all(recorder& copy, const std::vector<commands::arguments>& all, bool is_transaction) {
+  if (!is_transaction)
+    return copy.execute_alone(all.front());
+  auto answer = commands::reply::array({});
+  for (size_t i = 0, bytes = 0; i < all.size(); ++i)
+    if (bytes += answer.items.emplace_back(copy.execute(all[i])).bytes(); bytes > commands::exchange_bytes_max)
+      throw commands::request_aborted{commands::too_large_a_reply().value().text};
+  return answer;
+}
+
+std::vector<planned_increment> increments_of(const draft& write) {
+  std::vector<planned_increment> all;
+  for (const auto& [member, change] : write.changes)
+    if (change.increment && !change.assigns)
+      all.push_back({slot_name{write.kind, member}.encode(), change.increment->sum});
+  return all;
+}
+
+/// True for an increment, and for a read of more than the type and the expiry. @pre The call is valid.
+bool shows_counts(const commands::arguments& args) {
+  const auto& command = *commands::data_commands().find_for(args);
+  auto access = commands::access_of(command, {args, 0});
+  return access.what == commands::effect::adds || (!access.writes() && !command.has(commands::flag::metadata_only));
+}
+
 } // namespace
 
 std::optional<program> program::decode(std::string_view request, bool ignores_limit) {
@@ -79,6 +104,7 @@ std::optional<program> program::decode(std::string_view request, bool ignores_li
         command != nullptr && command->accepts(args.size())) {
       auto access = commands::access_of(*command, {args, 0});
       x.is_trim_ = !x.is_transaction_ && access.what == commands::effect::trims;
+      x.has_bounds_ = x.has_bounds_ || access.bound != commands::score_bound::none;
       all.append(std::move(access));
     }
   }
@@ -114,10 +140,7 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
   auto work = [&, &before = *view](work_meter& limit) {
     program_meter meter{limit};
     recorder copy{key, before, named ? &*named : nullptr, seed, meter};
-    auto answer = is_transaction_ ? commands::reply::array({}) : copy.execute(commands_.front());
-    for (size_t i = 0, bytes = 0; is_transaction_ && i < commands_.size(); ++i)
-      if (bytes += answer.items.emplace_back(copy.execute(commands_[i])).bytes(); bytes > commands::exchange_bytes_max)
-        throw commands::request_aborted{commands::too_large_a_reply().value().text};
+    auto answer = execute_all(copy, commands_, is_transaction_);
     if (copy.changes().removes_key && before.omitted.has_runs) {
       plan = plan_without_runs(before, selected.empty() ? wanted_ : selected, is_transaction_);
       return;
@@ -126,6 +149,8 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
     answer.number += trimmed_;
     const auto& size_max = uses_periods(read) ? commands::convergent_max : commands::convergent_max_in_upgrade;
     auto intent = copy.changes().empty() ? drafted_intent{} : intent_of(copy.changes(), before);
+    // The removal of a member from a missing key counts as a removal of the key, but replaces no value.
+    auto replaces_values = copy.changes().removes_key && (before.exists() || !named || named->with_runs);
     if (intent && !ignores_limit_ && is_too_big(copy.changes(), before.shown, *intent, size_max))
       plan = failed_plan(size_max.refusal());
     else if (intent)
@@ -133,7 +158,8 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
               strong::encode(answer),
               before.exists(),
               {},
-              may_be_step ? after_trim_step() : nullptr};
+              may_be_step ? after_trim_step() : nullptr,
+              replaces_values ? std::vector<planned_increment>{} : increments_of(copy.changes())};
   };
   try {
     if (!within_work_limit(work, work_limit_of(commands_, view->shown.count - view->omitted.totals.count)))
@@ -142,6 +168,33 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
     return failed_plan(std::move(x.error));
   }
   return plan;
+}
+
+/// The write has happened, so no error replaces a planned reply, as that of an overflow would.
+std::string program::recount(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed,
+                             std::string planned) const {
+  auto view = key_view::of(read, now_ms);
+  auto answer = strong::decode_reply(planned);
+  if (!view || !answer)
+    return planned;
+  auto named = selection::decode(wanted_);
+  auto work = [&](work_meter& meter) {
+    recorder copy{key, *view, named ? &*named : nullptr, seed, meter};
+    auto again = execute_all(copy, commands_, is_transaction_);
+    for (size_t i = 0; i < commands_.size(); ++i) {
+      auto& first = is_transaction_ ? answer->items.at(i) : *answer;
+      auto& second = is_transaction_ ? again.items.at(i) : again;
+      auto error = commands::reply::kind::error;
+      if (first.what != error && second.what != error && shows_counts(commands_[i]))
+        first = std::move(second);
+    }
+  };
+  try {
+    auto is_done = within_work_limit(work, work_limit_of(commands_, view->shown.count - view->omitted.totals.count));
+    return is_done ? strong::encode(*answer) : planned;
+  } catch (const commands::request_aborted&) { // The reply has grown beyond its limit.
+    return planned;
+  }
 }
 
 } // namespace crema::protocol::convergent

@@ -3,6 +3,7 @@
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/sorted_set.hpp"
 #include "commands/hyperloglog_sketch.hpp"
+#include "commands/numbers.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <algorithm>
@@ -74,6 +75,16 @@ commands::reply recorder::execute(const commands::arguments& args) {
   else if (access.writes() && access.what != effect::expires)
     record(access, before, kind_in_group(command->group));
   return answer;
+}
+
+/// The copy gets a second key, which holds the sketch.
+commands::reply recorder::execute_alone(const commands::arguments& args) {
+  if (args.size() != 3 || args.front() != commands::merge_of_sketch)
+    return execute(args);
+  auto source = key_ + "+";
+  merged_ = args[2];
+  keys_.update(source, commands::entry{args[2]});
+  return execute({args[0], key_, source});
 }
 
 commands::reply recorder::take_reply(const commands::key_access& access) {
@@ -156,16 +167,20 @@ void recorder::record(const commands::key_access& access, const earlier_state& b
     return record_increment(access.members.empty() ? "" : access.members.front(), before.number);
   if (access.elements)
     return record_elements(*access.elements);
-  for (auto member : access.members)
-    record_value(member, value_of(member));
+  for (size_t i = 0; i < access.members.size(); ++i)
+    if (auto member = access.members[i]; access.bound == commands::score_bound::none)
+      record_value(member, value_of(member));
+    else
+      record_score(member, access.scores.at(i), access.bound);
 }
 
-/// PFADD adds a cell with only its own registers, unless it has to replace a value that readers would not merge.
+/// PFADD and PFMERGE add a cell with only their own registers, unless they have to replace a value that readers would
+/// not merge.
 void recorder::record_elements(const std::vector<std::string_view>& elements) {
   auto& change = change_of("");
   commands::hyperloglog_sketch added;
   if (!uses_periods(view_.read) || change.assigns || !shows_only_sketches(view_) ||
-      (change.value && !added.merge(*change.value)))
+      (change.value && !added.merge(*change.value)) || (!merged_.empty() && !added.merge(merged_)))
     return record_value("", value_of(""), true);
   for (auto x : elements)
     added.add(x);
@@ -177,6 +192,23 @@ void recorder::record_value(std::string_view member, std::optional<std::string> 
   auto& change = change_of(member);
   auto was_removed = change.was_removed || !value;
   change = {true, std::move(value), is_sketch, std::nullopt, change.rank, was_removed};
+}
+
+/// After another kind of write to the member, the request as a whole assigns the score.
+void recorder::record_score(std::string_view member, std::string_view score, commands::score_bound bound) {
+  auto& change = change_of(member);
+  auto is_first = !change.assigns && !change.increment;
+  auto keeps_bound = !change.value || change.bound == bound;
+  auto earlier = std::exchange(change.outranked, std::nullopt);
+  record_value(member, value_of(member));
+  change.bound = keeps_bound ? bound : commands::score_bound::none;
+  if (!is_first && !(earlier && keeps_bound))
+    return;
+  auto named = commands::parse_double(score).value(); // The handler has accepted it.
+  if (earlier && !changes_score(bound, named, commands::sorted_set::score_in(*earlier)))
+    named = commands::sorted_set::score_in(*earlier);
+  if (changes_score(bound, commands::sorted_set::score_in(change.value.value()), named))
+    change.outranked = commands::sorted_set::stored_score(named);
 }
 
 /// The increment is the exact difference, so readers get the value that the handler has rounded.

@@ -16,6 +16,8 @@ public:
   recorder(const std::string& key, const key_view& view, const selection* wanted, uint64_t seed, work_meter& meter);
 
   commands::reply execute(const commands::arguments& args);
+  /// For a command outside a transaction. There PFMERGE has sketches in place of the names of its sources.
+  commands::reply execute_alone(const commands::arguments& args);
   const draft& changes() const { return draft_; }
 
 private:
@@ -36,6 +38,7 @@ private:
   void record(const commands::key_access& access, const earlier_state& before, slot_kind kind);
   void record_elements(const std::vector<std::string_view>& elements);
   void record_value(std::string_view member, std::optional<std::string> value, bool is_sketch = false);
+  void record_score(std::string_view member, std::string_view score, commands::score_bound bound);
   void record_increment(std::string_view member, const std::optional<std::string>& old);
   void record_replacement();
   void record_expiry(const commands::arguments& args, const commands::reply& answer);
@@ -48,6 +51,7 @@ private:
   uint64_t omitted_ = 0; // The members for which the copy has a placeholder.
   byte_reader replies_;  // Those that a replica has given for the commands that need all members.
   uint64_t last_rank_ = 0;
+  std::string_view merged_; // The sketch of PFMERGE.
 };
 
 } // namespace crema::protocol::convergent

@@ -2,7 +2,8 @@
 //
 //   cell  dot | u64 time | age | varint 2 * position + is_sketch | bytes value
 //   run   dot | mark last | mark reset | age | varint 2 * position + has_floats
-//   age   varint born + 2^48 * has_copy + 2^49 * is_final | with a copy: varint stamp | varint deadline, 0 for never
+//   age   varint born + 2^48 * has_copy + 2^49 * flags | with a copy: varint stamp | varint deadline, 0 for never
+//   flags of a run: is_final. Of a cell: its score_bound
 //   mark  varint counter | varint time | total (exact_sum.hpp)
 //   dot   u64 replica | varint counter
 #include "protocol/convergent/slot.hpp"
@@ -17,24 +18,24 @@ namespace crema::protocol::convergent {
 namespace {
 
 constexpr uint64_t seen_repeated = 1;
-constexpr uint64_t copy_bit = uint64_t{1} << 48, final_bit = 2 * copy_bit;
+constexpr uint64_t copy_bit = uint64_t{1} << 48, first_flag_bit = 2 * copy_bit;
 
 template <class Item>
-void write_age(byte_writer& out, const Item& x, bool is_final) {
+void write_age(byte_writer& out, const Item& x, uint64_t flags) {
   auto has_copy = !(x.copy == expiry{});
-  out.varint(std::min(x.born_ms, copy_bit - 1) | (has_copy ? copy_bit : 0) | (is_final ? final_bit : 0));
+  out.varint(std::min(x.born_ms, copy_bit - 1) | (has_copy ? copy_bit : 0) | flags * first_flag_bit);
   if (has_copy)
     x.copy.encode(out);
 }
 
-/// @returns is_final.
+/// @returns the flags.
 template <class Item>
-bool read_age(byte_reader& in, Item& x) {
+uint64_t read_age(byte_reader& in, Item& x) {
   auto bits = in.varint();
   x.born_ms = bits % copy_bit;
   if ((bits & copy_bit) != 0)
     x.copy = expiry::decode(in);
-  return bits >= final_bit;
+  return bits / first_flag_bit;
 }
 
 object_head read_head(byte_reader& in) {
@@ -53,14 +54,17 @@ void write_cell(byte_writer& out, const cell& x) {
   out.u64(x.id.replica);
   out.varint(x.id.counter);
   out.u64(x.time);
-  write_age(out, x, false);
+  write_age(out, x, static_cast<uint64_t>(x.bound));
   out.varint(2 * x.position + (x.is_sketch ? 1 : 0));
   out.bytes(x.value);
 }
 
 cell read_cell(byte_reader& in) {
   cell x{{in.u64(), in.varint()}, in.u64()};
-  read_age(in, x);
+  if (auto bound = read_age(in, x); bound <= static_cast<uint64_t>(commands::score_bound::at_most))
+    x.bound = static_cast<commands::score_bound>(bound);
+  else
+    in.fail();
   x.position = in.varint();
   x.value = in.bytes();
   x.is_sketch = x.position % 2 != 0;
@@ -79,7 +83,7 @@ void write_runs(byte_writer& out, const std::vector<run>& runs, bool live) {
       out.varint(mark->time);
       mark->total.encode(out);
     }
-    write_age(out, x, x.is_final);
+    write_age(out, x, x.is_final ? 1 : 0);
     out.varint(2 * x.position + (x.has_floats ? 1 : 0));
   }
 }
@@ -88,7 +92,7 @@ void write_runs(byte_writer& out, const std::vector<run>& runs, bool live) {
   auto mark = [&in] { return run_mark{in.varint(), in.varint(), exact_sum::decode(in)}; };
   while (in.ok() && in.left() > 0) {
     auto& x = runs.emplace_back(run{{in.u64(), in.varint()}, mark(), mark()});
-    x.is_final = read_age(in, x);
+    x.is_final = read_age(in, x) != 0;
     x.position = in.varint();
     x.has_floats = x.position % 2 != 0;
     x.position /= 2;

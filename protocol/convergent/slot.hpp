@@ -8,6 +8,7 @@
 //   `seen` of a slot: varint 0 (none), 1 (the same as in the last slot that has one), or 1 + size and then the clock
 #pragma once
 
+#include "commands/score_bound.hpp"
 #include "protocol/convergent/exact_sum.hpp"
 #include "protocol/convergent/object.hpp"
 
@@ -66,6 +67,7 @@ struct cell {
   bool is_sketch = false;   ///< Readers merge the value with concurrent HyperLogLogs.
   std::string_view value{}; ///< As in commands::plain_member. An expiry has its deadline as a varint.
   expiry copy{};            ///< The expiry that the writer saw.
+  commands::score_bound bound = commands::score_bound::none; ///< The cell only raises, or only lowers, the score.
 
   dot last_write() const { return id; }
 };

@@ -22,6 +22,12 @@ std::optional<std::string> merged_sketches(const slot_content& content) {
   return all.encode();
 }
 
+bool has_bound(const cell& x) { return x.bound != commands::score_bound::none; }
+
+bool is_older_cell(const cell& a, const cell& b) {
+  return (std::tie(a.time, a.id) < std::tie(b.time, b.id)) != planted(bug::oldest_cell_shown);
+}
+
 struct visible_type {
   slot_totals totals{};
   expiry longest{0, 0};
@@ -85,9 +91,19 @@ bool has_only_sketches(const slot_content& content) {
 
 const cell& shown_cell(const slot_content& content) {
   assert(!content.cells.empty());
-  return *std::max_element(content.cells.begin(), content.cells.end(), [](const cell& a, const cell& b) {
-    return (std::tie(a.time, a.id) < std::tie(b.time, b.id)) != planted(bug::oldest_cell_shown);
+  const auto& cells = content.cells;
+  if (cells.size() == 1 || none_of(cells, has_bound) || planted(bug::newest_score_wins))
+    return *std::max_element(cells.begin(), cells.end(), is_older_cell);
+  std::vector<std::reference_wrapper<const cell>> ordered(cells.begin(), cells.end());
+  std::sort(ordered.begin(), ordered.end(), [](const cell& a, const cell& b) {
+    return has_bound(a) != has_bound(b) ? has_bound(b) : std::tie(a.time, a.id) < std::tie(b.time, b.id);
   });
+  auto shown = ordered.front();
+  for (const cell& x : ordered)
+    if (changes_score(x.bound, commands::sorted_set::score_in(x.value),
+                      commands::sorted_set::score_in(shown.get().value)))
+      shown = x;
+  return shown;
 }
 
 std::optional<slot_number> number_in(slot_kind kind, std::string_view value) {

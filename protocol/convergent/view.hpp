@@ -32,7 +32,7 @@ struct key_view {
 /// A slot with only increments counts as a value of this size, so that no increment is refused for its digits.
 constexpr uint64_t counter_bytes = 8;
 
-/// @pre There is a cell.
+/// The newest cell. Cells with a bound take effect after all others, oldest first (rule V10). @pre There is a cell.
 const cell& shown_cell(const slot_content& content);
 /// @pre keep_visible() has returned true for the content.
 slot_totals totals_of(const slot_name& name, const slot_content& content);

@@ -67,6 +67,13 @@ bool adds_content(std::string_view intent_or_delta) {
   return false;
 }
 
+bool has_increment(std::string_view intent) {
+  slot_content content;
+  for (slot_reader in{intent}; in.more() && !content.has_increment(); in.next())
+    in.decode(content);
+  return content.has_increment();
+}
+
 std::string purge_intent() { return slot_writer{{form::intent, {}, {}, {}, ""}}.take(); }
 
 } // namespace crema::protocol::convergent

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "protocol/convergent/exact_sum.hpp"
 #include "protocol/data/dot_clock.hpp"
 
 #include <memory>
@@ -18,6 +19,11 @@ namespace crema::protocol::convergent {
 class program;
 struct key_view;
 
+struct planned_increment {
+  std::string slot; ///< The encoded name.
+  exact_sum amount;
+};
+
 struct write_plan {
   std::string intent{}; ///< Empty: there is nothing to write.
   std::string reply{};  ///< Of a program, encoded as in strong buckets. It may be an error, such as TOOBIG.
@@ -27,6 +33,8 @@ struct write_plan {
   std::string reads_next{};
   /// Not null: `intent` removes only the start of a range. Once it is written, this program removes the rest.
   std::shared_ptr<const program> rest{};
+  /// The increments of values that the write does not replace, ordered by slot. Their replies are not final yet.
+  std::vector<planned_increment> increments{};
 };
 
 // These return nothing if `read` is malformed.
@@ -51,18 +59,25 @@ public:
   /// @param selected the selection of the read, if it is a write_plan::reads_next.
   std::optional<write_plan> run(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed,
                                 std::string_view selected = {}) const;
+  /// The final reply to a write with increments. Its increments and its reads of values are repeated on `read`, which
+  /// recent_totals has completed. The other commands keep their `planned` replies, which tell what was written.
+  std::string recount(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed,
+                      std::string planned) const;
+  /// True for ZADD with GT or LT, whose cells need stored_format::score_bounds.
+  bool has_bounds() const { return has_bounds_; }
 
 private:
   std::shared_ptr<const program> after_trim_step() const;
 
   std::vector<std::vector<std::string>> commands_;
-  bool is_transaction_ = false, ignores_limit_ = false, is_trim_ = false;
+  bool is_transaction_ = false, ignores_limit_ = false, is_trim_ = false, has_bounds_ = false;
   int64_t trimmed_ = 0; // By earlier steps.
   std::string wanted_;
 };
 
 /// True if an intent or a delta has a value, a member or an increment.
 bool adds_content(std::string_view intent_or_delta);
+bool has_increment(std::string_view intent);
 
 /// What the owner adds to an intent.
 struct assignment {

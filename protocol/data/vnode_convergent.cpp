@@ -6,6 +6,7 @@
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/convergent/write.hpp"
+#include "protocol/data/past.hpp"
 #include "protocol/data/vnode.hpp"
 #include "protocol/planted.hpp"
 
@@ -101,7 +102,8 @@ std::optional<vnode::given> vnode::give_convergent(const convergent_write& write
   if (write.for_sessions) {
     causes = convergent::causes_of(stored.record());
     causes.add(id, time);
-    causes.past = write.past;
+    // The reply to an increment shows the earlier ones, so its session has to get their dependencies (rule V9).
+    causes.past = convergent::has_increment(write.intent) ? join_pasts(causes.past, write.past) : write.past;
   }
   auto dependencies = causes.encode();
   select_for_write(stored, write.intent, clock_);

@@ -11,7 +11,17 @@ namespace crema::protocol {
 
 /// Indexes of stored_formats.
 namespace stored_format {
-enum id : uint8_t { collections, flushes, field_deadlines, transactions, ring_patches, periods, summaries, amendments };
+enum id : uint8_t {
+  collections,
+  flushes,
+  field_deadlines,
+  transactions,
+  ring_patches,
+  periods,
+  summaries,
+  amendments,
+  score_bounds
+};
 } // namespace stored_format
 
 struct format_row {
@@ -23,7 +33,7 @@ struct format_row {
   bool has_fallback; ///< Requests can do without the format, so they do not wait for absent members.
 };
 
-inline constexpr std::array<format_row, 8> stored_formats{{
+inline constexpr std::array<format_row, 9> stored_formats{{
     {stored_format::collections, first_with_collections, "collections", "upgraded-members", "collections", false},
     {stored_format::flushes, first_with_counts, "flushes", "members-with-flushes", "flushes in one step", true},
     {stored_format::field_deadlines, first_with_field_deadlines, "field-deadlines", "members-with-field-deadlines",
@@ -38,6 +48,8 @@ inline constexpr std::array<format_row, 8> stored_formats{{
      "summaries of causal dependencies", true},
     {stored_format::amendments, first_with_sibling_amendments, "amendments", "members-with-partial-vacating",
      "changed expiries of siblings and the tombstones of GETDEL", true},
+    {stored_format::score_bounds, first_with_score_bounds, "score-bounds", "members-with-partial-vacating",
+     "ZADD with GT or LT in crdt buckets", true},
 }};
 
 template <class T>

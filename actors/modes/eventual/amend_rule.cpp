@@ -139,7 +139,7 @@ private:
       return false;
     if (auto old = context().peers.older_than(first_with_amendments))
       return too_old(context().env->name_of(*old));
-    removes_ = change == value_change::removal && use_newest_format().empty();
+    removes_ = change == value_change::removal && use_format(protocol::stored_format::amendments).empty();
     if (change == value_change::removal && !removes_) // Older members can read an amendment that expires now.
       request().expires_at = now_ms_;
     return true;
@@ -169,26 +169,12 @@ private:
     }
     if (changed.siblings.empty() || removes_)
       return !changed.siblings.empty();
-    if (auto old = use_newest_format(); !old.empty())
+    if (auto old = use_format(protocol::stored_format::amendments); !old.empty())
       return too_old(old);
     std::sort(changed.siblings.begin(), changed.siblings.end(),
               [](const auto& a, const auto& b) { return a.id < b.id; });
     amended_siblings_ = protocol::encode_siblings(changed);
     return true;
-  }
-
-  /// Asks the members to record the format in the ring. The write does not wait for that, as it would need a majority.
-  /// @returns the members that are not known to read the format. Empty: it may be written.
-  std::string use_newest_format() {
-    auto& gate = context().env->shared.write().formats.at(protocol::stored_format::amendments);
-    if (gate.is_enabled())
-      return {};
-    if (auto old = context().peers.older_than(first_with_sibling_amendments))
-      return context().env->name_of(*old);
-    auto behind = gate.state().behind;
-    if (behind.empty())
-      gate.wanted = true;
-    return behind;
   }
 
   static unexpected too_old(const std::string& members) {

@@ -6,6 +6,7 @@
 #include "protocol/convergent/copies.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/convergent/read.hpp"
+#include "protocol/convergent/recent_totals.hpp"
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/convergent/write.hpp"
 #include "protocol/modes/eventual/convergent_read.hpp"
@@ -20,11 +21,13 @@ namespace {
 
 unexpected malformed_object() { return fail(errc::storage_failure, "a replica returned a malformed object"); }
 
+uint64_t seed_of(uint64_t now_ms, uint64_t id) { return now_ms << 20 ^ id; }
+
 std::optional<convergent::write_plan> plan_of(const client_request& request, const convergent::program* program,
                                               std::string_view selection, std::string_view read, uint64_t now_ms,
                                               uint64_t id) {
   if (program != nullptr)
-    return program->run(request.key, read, now_ms, now_ms << 20 ^ id, selection);
+    return program->run(request.key, read, now_ms, seed_of(now_ms, id), selection);
   if (request.what == client_request::kind::remove)
     return convergent::plan_remove(read, now_ms);
   auto expires_at = request.ttl_ms != 0 ? protocol::expiry_after(now_ms, request.ttl_ms) : request.expires_at;
@@ -48,6 +51,9 @@ public:
         return fail(errc::storage_failure, "the request does not decode");
       program_ = std::make_shared<const convergent::program>(std::move(*program));
       selection_ = program_->wanted();
+      if (auto old = program_->has_bounds() ? use_format(protocol::stored_format::score_bounds) : ""; !old.empty())
+        return fail(errc::unknown_version,
+                    old + " may run an older crema, which cannot merge ZADD with GT or LT: upgrade it first");
     }
     if (!is_get() && !request().read_only) {
       // Owners always differ under concurrent writers, and a repair would send the whole key.
@@ -82,27 +88,36 @@ public:
     if (is_large)
       op_.read.extend();
     counts_.whole_reads += what == action::search && read_.reads_whole() ? 1 : 0;
-    if (what != action::repair)
+    // The end of an earlier repair, which may lack the writes of this round, would be taken for the end of a new one.
+    if (op_.read.awaits_repairs())
+      read_.drop_repairs();
+    if (!read_.awaits_repairs())
       return next_step::read_again;
-    for (auto source : op_.read.quorum().senders())
-      if (auto leader = read_.leader(); leader && source != *leader) {
-        ++counts_.repairs;
-        ask_for_repair(*leader, source, true);
-      }
+    if (what == action::spread)
+      planned_ = {std::move(*leading), now_ms};
+    for (auto [stale, source] : read_.repairs())
+      op_.read.await_repair(stale, source);
     return next_step::wait;
   }
 
-  std::optional<next_step> on_repaired(const repair_done& ended) override {
-    if (op_.read.repairs_in_foreground()) {
+  std::optional<result<next_step>> on_repaired(const repair_done& ended) override {
+    using action = protocol::convergent_read::action;
+    if (!read_.awaits_repairs() && op_.read.repairs_in_foreground()) {
       read_.before_repair(op_.read.quorum());
       return std::nullopt;
     }
-    auto is_over = !op_.answered && read_.on_leader_repaired(ended.stale, ended.source, ended.done);
-    return is_over ? next_step::read_again : next_step::wait;
+    if (op_.answered)
+      return next_step::wait;
+    if (!ended.done && op_.read.repairs_in_foreground())
+      op_.read.pass_over(ended.stale);
+    auto next = read_.on_repaired(ended.stale, ended.source, ended.done);
+    if (next == action::use)
+      return use_read(std::exchange(planned_.read, {}), planned_.now_ms);
+    return next ? next_step::read_again : next_step::wait;
   }
 
   void before_reading_again() override {
-    if (read_.waits_for_leader())
+    if (read_.awaits_repairs())
       read_.end_search();
     queued_.reset();
     awaits_removal_ = false;
@@ -124,6 +139,27 @@ public:
     op.has_context = !causes_.empty();
     if (op.has_context)
       op.context = causes_.encode();
+  }
+  /// Rule V9. A causal session may be shown only what its dot source had, and gets the dependencies with the delta.
+  void on_delta(node_id source, dot given, const std::string& delta) override {
+    auto increments = std::exchange(increments_, {});
+    auto is_causal = op_.bucket->has_sessions();
+    if (increments.empty() || (is_causal && context().peers[source].version < first_with_counted_pasts) ||
+        protocol::planted(protocol::bug::reply_from_read))
+      return;
+    std::string scope;
+    protocol::byte_writer out{scope};
+    out.varint(op_.bucket->id);
+    out.varint(is_causal ? given.replica : 0);
+    out.bytes(request().key);
+    if (!counts_.totals)
+      counts_.totals = std::make_shared<convergent::recent_totals>();
+    auto completed = counts_.totals->complete_read({scope, planned_.read, planned_.now_ms, increments, given, delta});
+    if (!completed)
+      return;
+    auto& text = reply_.values.at(0).value;
+    text = program_->recount(request().key, *completed, planned_.now_ms, seed_of(planned_.now_ms, op_.id), text);
+    op_.session().on_object(delta);
   }
   void prepare_delta(node_id to, replica_op& op) const override { op.only_in_order = !order_.is_lagging(to); }
   std::optional<node_id> lagging_dot_source() const override { return order_.lagging_dot_source(); }
@@ -169,8 +205,8 @@ public:
   bool on_deadline() override {
     if (!op_.answered && has_removed_part_ && is_step_)
       context().refuse(op_, errc::timeout, {});
-    else if (read_.waits_for_leader())
-      context().refuse(op_, errc::timeout, "no replica had all writes of the read quorum before the deadline");
+    else if (read_.awaits_repairs())
+      context().refuse(op_, errc::timeout, "the replicas of the read quorum were not repaired before the deadline");
     else if (queued_)
       op_.then(too_busy_to_plan());
     else
@@ -216,6 +252,7 @@ private:
   result<next_step> plan_write(const std::string& object, uint64_t now_ms) {
     constexpr protocol::tunable<size_t> large_bytes{8192, 40, 100};
     constexpr size_t large_per_batch = 8, stored_per_request_byte = 8;
+    planned_ = {program_ ? object : "", now_ms};
     auto bytes = (program_ ? request().value.size() : 0) + object.size() / stored_per_request_byte;
     if (std::exchange(counts_.planned_at, context().now) != context().now)
       counts_.planned_bytes = 0;
@@ -274,6 +311,7 @@ private:
       patient_until_ = context().now + patience;
     adds_content_ = convergent::adds_content(plan->intent);
     intent_ = std::move(plan->intent);
+    increments_ = std::move(plan->increments);
     return next_step::begin_write;
   }
 
@@ -324,6 +362,11 @@ private:
   std::string selection_;
   protocol::convergent_read read_;
   std::shared_ptr<planning> queued_; // Set while the write waits for the plan_queue.
+  struct {
+    std::string read;
+    uint64_t now_ms = 0;
+  } planned_; // The input of the program's last plan, or the answer that waits for a foreground repair.
+  std::vector<convergent::planned_increment> increments_;
   std::string intent_;
   bool adds_content_ = false;
   timestamp newest_read_ = 0;

@@ -6,6 +6,10 @@
 
 namespace crema {
 
+namespace protocol::convergent {
+class recent_totals;
+}
+
 class leaderless_operation;
 class plan_queue;
 
@@ -25,6 +29,7 @@ public:
     uint64_t early_deltas = 0;   ///< Deltas that an owner refused because it lacked a cause.
     protocol::witness_record vouched;
     std::shared_ptr<plan_queue> plans; ///< Created for the first large write to a crdt bucket.
+    std::shared_ptr<protocol::convergent::recent_totals> totals; ///< Created for the first increment.
     protocol::monotonic planned_at{};
     size_t planned_bytes = 0; ///< The size of the crdt writes whose reads ended in the event at `planned_at`.
     std::vector<std::weak_ptr<const operation*>> removals; ///< The requests that remove many counters.

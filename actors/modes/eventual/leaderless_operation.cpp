@@ -14,6 +14,18 @@ void operation_part::ask_for_repair(node_id stale, node_id source, bool is_await
   context().port.repair({op_.vnode(), request().key, stale, source, is_awaited ? op_.id : 0});
 }
 
+std::string operation_part::use_format(protocol::stored_format::id format) {
+  auto& gate = context().env->shared.write().formats.at(format);
+  if (gate.is_enabled())
+    return {};
+  if (auto old = context().peers.older_than(protocol::stored_formats.at(format).first_version))
+    return context().env->name_of(*old);
+  auto behind = gate.state().behind;
+  if (behind.empty())
+    gate.wanted = true;
+  return behind;
+}
+
 leaderless_operation::leaderless_operation(operation_context& context, request_state t,
                                            eventual_requests::counts& counts)
     : operation(context, std::move(t)), replicas(*this, counts), read(*this, counts), write(*this, counts),
@@ -132,6 +144,7 @@ void leaderless_operation::on_lost(node_id node) {
 void leaderless_operation::on_repaired(const repair_done& ended) {
   if (writing_)
     return;
+  read.note_repaired(ended);
   if (auto step = rule().on_repaired(ended))
     then(*step);
   else

@@ -17,6 +17,9 @@ protected:
   inline client_request& request() const;
   /// Makes `stale` copy the key from `source`. @param is_awaited on_repaired() is called at the end.
   void ask_for_repair(node_id stale, node_id source, bool is_awaited = false);
+  /// Asks the members to record the format in the ring. The write does not wait for that, as it would need a majority.
+  /// @returns the members that are not known to read the format. Empty: it may be written.
+  std::string use_format(protocol::stored_format::id format);
 
   leaderless_operation& op_;
   eventual_requests::counts& counts_;
@@ -35,7 +38,7 @@ public:
   /// Receives the result of the read quorum.
   virtual result<next_step> after_read(const std::string& object) = 0;
   /// @returns nothing if the read quorum is to handle the end of this repair.
-  virtual std::optional<next_step> on_repaired(const repair_done& /*ended*/) { return std::nullopt; }
+  virtual std::optional<result<next_step>> on_repaired(const repair_done& /*ended*/) { return std::nullopt; }
   virtual void before_reading_again() {}
 
   /// True if the write needs room on the disk.
@@ -43,6 +46,8 @@ public:
   /// Makes the write replace these versions as well as those that it reads. They count as existing values.
   virtual void also_replace(const protocol::dot_clock& /*writes*/) {}
   virtual void prepare_put(node_id to, replica_op& op) = 0;
+  /// Receives the answer of the dot source, before the delta is sent to other owners.
+  virtual void on_delta(node_id /*source*/, dot /*given*/, const std::string& /*delta*/) {}
   virtual void prepare_delta(node_id /*to*/, replica_op& /*op*/) const {}
   /// @returns nothing if the write quorum is to handle this answer.
   virtual std::optional<result<next_step>> on_write_answer(node_id, replica_answer&) { return std::nullopt; }

@@ -21,6 +21,8 @@ void read_phase::start() {
     return context().refuse(op_, errc::no_quorum, fmt::format("R or PR is more than N {}", n));
   auto reachable = context().peers.reachable(owners);
   auto awaited = context().peers.awaited().among(owners);
+  for (size_t i = 0; !passed_over_.empty() && i < owners.size(); ++i)
+    reachable[i] = reachable[i] && !contains(passed_over_, owners[i]);
   if (const auto& named = request().read_from) {
     uint32_t found = 0;
     for (size_t i = 0; i < owners.size(); ++i)
@@ -160,22 +162,25 @@ bool read_phase::may_wait() const {
   return context().now < op_.began + disk_wait_timeouts * context().env->config.read_timeout || op_.rule().is_patient();
 }
 
-void read_phase::repair(node_id stale, node_id source) {
+void read_phase::repair(node_id stale, node_id source) { begin_repair(stale, source, foreground_ && !op_.answered); }
+
+void read_phase::begin_repair(node_id stale, node_id source, bool is_awaited) {
+  awaited_repairs_ += is_awaited ? 1 : 0;
   ++counts_.repairs;
   ++repairs_;
   if (op_.log)
     op_.log->repairing(context().env->name_of(stale), context().env->name_of(source), context().now);
-  ask_for_repair(stale, source, foreground_ && !op_.answered);
+  ask_for_repair(stale, source, is_awaited);
 }
 
-void read_phase::on_repaired(const repair_done& ended) {
+void read_phase::note_repaired(const repair_done& ended) {
+  awaited_repairs_ -= awaits_repairs() ? 1 : 0;
   const auto& stale = context().env->name_of(ended.stale);
   const auto& source = context().env->name_of(ended.source);
   if (!ended.done)
     op_.replicas.set_refusal(fmt::format("{} could not be repaired from {}", stale, source));
   if (op_.log)
     op_.log->repaired(stale, source, ended.done, context().now);
-  get_->repaired(ended.stale, ended.source, ended.done, *this);
 }
 
 void read_phase::explain(explanation::fields& summary) const {

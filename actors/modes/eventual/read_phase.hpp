@@ -27,7 +27,13 @@ public:
   void on_answer(node_id from, replica_answer& answer);
   void on_arrived(node_id node) { get_->arrived(node, *this); }
   void on_lost(node_id node) { get_->failed(node, errc::no_quorum, *this); }
-  void on_repaired(const repair_done& ended);
+  void on_repaired(const repair_done& ended) { get_->repaired(ended.stale, ended.source, ended.done, *this); }
+  /// Asks for a repair whose end goes to value_rule::on_repaired().
+  void await_repair(node_id stale, node_id source) { begin_repair(stale, source, true); }
+  /// To be called first at the end of each awaited repair.
+  void note_repaired(const repair_done& ended);
+  /// Later tries do not ask this owner.
+  void pass_over(node_id owner) { passed_over_.push_back(owner); }
   void hedge(bool soon);
   void on_deadline() { get_->deadline_passed(*this); }
   void reply_failed(errc why, const protocol::shortfall& missing) override;
@@ -39,6 +45,7 @@ public:
   bool is_probe() const { return is_probe_; }
   bool is_running() const { return get_.has_value(); }
   bool repairs_in_foreground() const { return foreground_; }
+  bool awaits_repairs() const { return awaited_repairs_ > 0; }
   bool done() const { return !get_ || get_->done(); }
   /// @pre is_running()
   const protocol::get_quorum& quorum() const { return *get_; }
@@ -47,6 +54,7 @@ public:
 private:
   void ask_for(node_id to, replica_op::kind what, bool by_clock);
   void judge_witnesses();
+  void begin_repair(node_id stale, node_id source, bool is_awaited);
   bool needs_values() const;
   void send_get(node_id to) override;
   void send_digest(node_id to) override;
@@ -64,7 +72,8 @@ private:
   // These last for all tries.
   bool is_probe_ = false, is_extended_ = false, hedged_ = false;
   protocol::zone_tries zone_;
-  uint32_t repairs_ = 0;
+  uint32_t repairs_ = 0, awaited_repairs_ = 0;
+  std::vector<node_id> passed_over_;
 };
 
 } // namespace crema

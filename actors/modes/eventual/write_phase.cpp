@@ -120,6 +120,7 @@ void write_phase::on_answer(node_id from, replica_answer& answer) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
     delta_ = std::move(answer.data);
+    op_.rule().on_delta(from, given_, delta_);
     op_.replicas.start_clock(context().now);
     if (!op_.rule().is_step())
       std::string().swap(request().value); // From here on the delta carries the value.

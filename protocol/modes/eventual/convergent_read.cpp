@@ -27,6 +27,10 @@ bool may_revive_run(std::string_view joined, const std::vector<std::string_view>
   });
 }
 
+constexpr tunable<uint32_t> rounds_before_repair{3, 1, 2};
+/// After this many rounds, even a large key is read whole.
+uint32_t rounds_max() { return 2 * rounds_before_repair() + 1; }
+
 bool is_of_large_key(std::string_view answer) {
   return convergent::summary::decode(convergent::slot_reader{answer}.head().summary).is_large;
 }
@@ -44,8 +48,10 @@ convergent_read::verdict convergent_read::judge(std::string_view joined, const g
     auto senders = read.senders();
     if (auto at = std::find(senders.begin(), senders.end(), search_->repaired); at != senders.end())
       leading = answers[static_cast<size_t>(at - senders.begin())];
-    if (in_foreground || !leading || !convergent::is_sufficient(*leading, now_ms))
-      return look_for_leader(*search_, read, in_foreground);
+    // A small key is read whole for a foreground repair, which then is the quorum's.
+    auto is_affordable = !in_foreground || (any_of(answers, is_of_large_key) && search_->rounds < rounds_max());
+    if (!leading || !is_affordable || !convergent::is_sufficient(*leading, now_ms))
+      return look_for_leader(*search_, read);
   }
   // All owners have a reset before one collects it, so new answers agree. A missing increment may take much longer.
   constexpr uint32_t rereads_max = 3;
@@ -54,18 +60,22 @@ convergent_read::verdict convergent_read::judge(std::string_view joined, const g
     ++rereads_;
     return {action::reread};
   }
+  if (in_foreground && leading) {
+    auto leader = std::find(answers.begin(), answers.end(), *leading) - answers.begin();
+    if (plan_spread(*search_, read, static_cast<size_t>(leader)))
+      return {action::spread, true, std::move(leading)};
+  }
   search_.reset();
   return {action::use, false, std::move(leading)};
 }
 
 /// On a busy key the missing writes are on their way, so the next round usually finds a replica that has them. If not,
 /// the owner that lacks the fewest writes is repaired.
-convergent_read::verdict convergent_read::look_for_leader(search& x, const get_quorum& read, bool in_foreground) {
-  constexpr tunable<uint32_t> rounds_before_repair{3, 1, 2};
+convergent_read::verdict convergent_read::look_for_leader(search& x, const get_quorum& read) {
   auto answers = read.objects();
   auto senders = read.senders();
   auto is_large = any_of(answers, is_of_large_key);
-  if (++x.rounds == rounds_before_repair() && is_large && !in_foreground && senders.size() > 1) {
+  if (++x.rounds == rounds_before_repair() && is_large && senders.size() > 1) {
     auto fewest = UINT64_MAX;
     for (size_t i = 0; i < senders.size(); ++i)
       if (auto lacks = count(x.needed.missing_from(convergent::writes_known_to({answers[i]})));
@@ -74,13 +84,28 @@ convergent_read::verdict convergent_read::look_for_leader(search& x, const get_q
         x.repaired = senders[i];
       }
     if (x.repaired) {
-      x.sources = {senders.begin(), senders.end()};
-      x.sources.erase(*x.repaired);
+      x.spreads = false;
+      for (auto source : senders)
+        if (source != *x.repaired)
+          repairs_.emplace(*x.repaired, source);
       return {action::repair, is_large};
     }
   }
-  reads_whole_ = !is_large || x.rounds > 2 * rounds_before_repair();
+  reads_whole_ = !is_large || x.rounds >= rounds_max();
   return {action::search, is_large};
+}
+
+/// A fallback cannot be repaired. It counts as holding the result, as in get_quorum.
+bool convergent_read::plan_spread(search& x, const get_quorum& read, size_t leader) {
+  auto answers = read.objects();
+  auto senders = read.senders();
+  auto shown = convergent::writes_known_to({answers.at(leader)});
+  for (size_t i = 0; i < senders.size(); ++i)
+    if (read.is_owner(senders[i]) && !convergent::writes_known_to({answers[i]}).covers(shown))
+      repairs_.emplace(senders[i], senders[leader]);
+  ++x.rounds;
+  x.spreads = true;
+  return awaits_repairs();
 }
 
 void convergent_read::before_repair(const get_quorum& read) {
@@ -89,14 +114,19 @@ void convergent_read::before_repair(const get_quorum& read) {
     has_revived_run_ = has_revived_run_ || may_revive_run(one, answers);
 }
 
-bool convergent_read::on_leader_repaired(node_id stale, node_id source, bool done) {
-  if (!search_ || search_->repaired != stale || search_->sources.erase(source) == 0)
-    return false;
+std::optional<convergent_read::action> convergent_read::on_repaired(node_id stale, node_id source, bool done) {
+  if (!search_ || repairs_.erase({stale, source}) == 0)
+    return std::nullopt;
   if (!done) {
     search_->repaired.reset();
-    search_->sources.clear();
+    repairs_.clear();
   }
-  return search_->sources.empty();
+  if (awaits_repairs())
+    return std::nullopt;
+  if (!done || !search_->spreads)
+    return action::search;
+  search_.reset();
+  return action::use;
 }
 
 } // namespace crema::protocol

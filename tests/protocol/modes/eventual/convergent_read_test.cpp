@@ -7,6 +7,7 @@
 namespace crema::protocol::convergent_read_test {
 
 using action = convergent_read::action;
+using repair_set = std::set<std::pair<node_id, node_id>>;
 constexpr node_id first{0}, second{1};
 
 /// Marks an excerpt as the store does for a key that it keeps in rows.
@@ -92,11 +93,35 @@ TEST(ConvergentRead, RepairsTheOwnerOfALargeKeyThatLacksTheFewestWrites) {
   for (auto expected : {action::search, action::search, action::repair})
     EXPECT_EQ(x.round().what, expected);
   EXPECT_FALSE(x.read.reads_whole());
-  EXPECT_EQ(x.read.leader(), second);
-  EXPECT_FALSE(x.read.on_leader_repaired(first, second, true));
-  EXPECT_TRUE(x.read.waits_for_leader());
-  EXPECT_TRUE(x.read.on_leader_repaired(second, first, true));
+  EXPECT_EQ(x.read.repairs(), (repair_set{{second, first}}));
+  EXPECT_FALSE(x.read.on_repaired(first, second, true));
+  EXPECT_TRUE(x.read.awaits_repairs());
+  EXPECT_EQ(x.read.on_repaired(second, first, true), action::search);
   EXPECT_EQ(x.round().what, action::use);
+}
+
+TEST(ConvergentRead, SpreadsTheLeadersWritesOfALargeKeyInTheForeground) {
+  set_reader x{large};
+  x.add({1}, "a");
+  for (auto is_done : {false, true}) {
+    auto verdict = x.round(true);
+    EXPECT_EQ(verdict.what, action::spread);
+    EXPECT_EQ(convergent::visible(verdict.leading.value(), x.owners.now_ms, convergent::select_metadata())->members,
+              201U);
+    EXPECT_EQ(x.read.repairs(), (repair_set{{first, second}}));
+    EXPECT_EQ(x.read.on_repaired(first, second, is_done), is_done ? action::use : action::search);
+  }
+  EXPECT_FALSE(x.read.reads_whole());
+}
+
+TEST(ConvergentRead, MakesALeaderBeforeItSpreadsItsWrites) {
+  set_reader x{large};
+  x.diverge();
+  for (auto expected : {action::search, action::search, action::repair})
+    EXPECT_EQ(x.round(true).what, expected);
+  EXPECT_EQ(x.read.on_repaired(second, first, true), action::search);
+  EXPECT_EQ(x.round(true).what, action::spread);
+  EXPECT_EQ(x.read.repairs(), (repair_set{{first, second}}));
 }
 
 TEST(ConvergentRead, ReadsALargeKeyWholeAfterItsRepairHasFailed) {
@@ -104,7 +129,7 @@ TEST(ConvergentRead, ReadsALargeKeyWholeAfterItsRepairHasFailed) {
   x.diverge();
   for (int i = 0; i < 3; ++i)
     x.round();
-  EXPECT_TRUE(x.read.on_leader_repaired(second, first, false));
+  EXPECT_EQ(x.read.on_repaired(second, first, false), action::search);
   for (int i = 0; i < 4; ++i)
     EXPECT_EQ(x.round().what, action::search);
   EXPECT_TRUE(x.read.reads_whole());
