@@ -282,6 +282,35 @@ TEST_F(Sessions, MoveBetweenConnections) {
   EXPECT_EQ(d.call({"KV.SESSION", "RESUME"}), "-ERR wrong number of arguments for 'kv.session|resume' command\r\n");
 }
 
+TEST_F(Sessions, MergeAllTokensOrNone) {
+  auto token_with = [](const std::string& key, uint64_t counter) {
+    protocol::causal::session session;
+    session.take(counter, past_with(key, counter));
+    return session.token({"test"});
+  };
+  auto depends_on = [this](const std::string& key, uint64_t counter) {
+    d.send({"GET", key});
+    auto does = wants(d.port.open.at(0).request, counter);
+    d.answer(0, error_reply(errc::unseen, "waited"));
+    d.heard();
+    return does;
+  };
+  d.call({"KV.SESSION", "RESUME", token_with("own", 1)});
+  EXPECT_EQ(d.call({"KV.SESSION", "MERGE", token_with("a", 2), "cs1!"}),
+            "-ERR invalid session token: not base64url without padding (token 2 of 2)\r\n");
+  EXPECT_FALSE(depends_on("a", 2));
+  EXPECT_EQ(d.call({"KV.SESSION", "MERGE", token_with("b", 9), token_with("a", 2)}), "+OK\r\n");
+  EXPECT_TRUE(depends_on("own", 1));
+  EXPECT_TRUE(depends_on("a", 2));
+  EXPECT_TRUE(depends_on("b", 9));
+  d.send({"SET", "k", "v"});
+  EXPECT_EQ(d.port.open.at(0).request.seen.latest, 9U);
+}
+
+TEST_F(Sessions, RefuseAMergeOfNoToken) {
+  EXPECT_EQ(d.call({"KV.SESSION", "MERGE"}), "-ERR wrong number of arguments for 'kv.session|merge' command\r\n");
+}
+
 TEST(RestoredClusters, TellATokenThatKnowsMore) {
   auto opts = with_feed();
   test_facts::of(opts).restore = protocol::restored_data{100, 200};
@@ -289,7 +318,9 @@ TEST(RestoredClusters, TellATokenThatKnowsMore) {
   protocol::causal::session session;
   session.take(150, {});
   EXPECT_EQ(d.call({"KV.SESSION", "RESUME", session.token({"test"})}).substr(0, 12), "-CAUSALLOST ");
+  auto lost = session.token({"test"});
   session.take(250, {});
+  EXPECT_EQ(d.call({"KV.SESSION", "MERGE", session.token({"test"}), lost}).substr(0, 12), "-CAUSALLOST ");
   EXPECT_EQ(d.call({"KV.SESSION", "RESUME", session.token({"test"})}), "+OK\r\n");
 }
 

@@ -64,7 +64,7 @@ void crdt_clients::burst() {
     auto& client = clients_[random_.below(clients_.size())];
     if (random_.one_in(4))
       client.move();
-    if (find_bucket(w_.cluster(), at.bucket)->has_sessions() && random_.one_in(8))
+    if (w_.newest_ring().find_bucket(at.bucket)->has_sessions() && random_.one_in(8))
       client.merge_next(clients_[random_.below(clients_.size())]);
     send(client, at, random_.between(1, 3));
   }
