@@ -287,7 +287,9 @@ private:
   }
 
   std::string what_is_unseen() const {
-    return fmt::format("no owner in reach ({}) has all that this session has seen of partition {}: {}",
+    return fmt::format("no owner in reach ({}) has all that this session has seen of partition {}: {}. "
+                       "These writes may be to keys in the listing: list a prefix that they do not have, try again "
+                       "when the absent owners are back, or begin a new session",
                        names_of(quorum_->asked()), query_.what.partition,
                        unknown_.empty() ? "writes that absent members lack" : in_words(unknown_));
   }

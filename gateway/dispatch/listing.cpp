@@ -96,9 +96,10 @@ void ask_for_pages(requester& requests, client_state& client, uint64_t sequence,
     return ask_at_once(requests, client, sequence, scan);
   const auto& via = *requests.in_flight().at(sequence).via;
   uint32_t index = 0;
+  auto prefix = prefix_of_pattern(scan.pattern, key_bytes_max).text;
   for (auto& query : scan.begin_round()) {
     if (via.has_sessions())
-      tell_seen(query, client.session, client.env);
+      tell_seen(query, client.session, client.env, prefix);
     if (via.is_atomic() && query.what == key_query::kind::remove)
       client.replicas.note_write({query.bucket, query.partition}, client.env.opts().partitions);
     requests.send({sequence, index++}, std::move(query));

@@ -58,9 +58,10 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
 
   void ask() {
     size_t count = 0;
+    auto prefix = prefix_of_pattern(walk.pattern, key_bytes_max).text;
     for (auto& query : walk.begin_round()) {
       if (resp::route_of(bucket).has_sessions())
-        resp::tell_seen(query, session->seen, service.env_);
+        resp::tell_seen(query, session->seen, service.env_, prefix);
       service.node_.list(std::move(query), [self = shared_from_this(), index = count++](size_t, client_reply&& page) {
         self->session->seen.take({1, 0}, page);
         if (self->walk.take(index, std::move(page)))
