@@ -111,11 +111,17 @@ result<std::string> marked_target::read_marker(const bucket_facts& bucket) {
 result<void> marked_target::list_keys(const bucket_facts& bucket,
                                       const std::function<result<bool>(command_words& keys)>& take,
                                       const std::string& type) {
+  auto owners = bucket.listing_owners;
   for (std::string cursor = "0"; !interrupted();) {
     command_words scan{"SCAN", cursor, "COUNT", "2000"};
     if (!type.empty())
       scan.insert(scan.end(), {"TYPE", type});
-    CREMA_TRY(auto replies, ask(&bucket, {scan}));
+    if (owners != 0)
+      scan.insert(scan.end(), {"PR", std::to_string(owners)});
+    auto answered = ask(&bucket, {scan});
+    if (!answered && answered.error().text == "syntax error" && std::exchange(owners, 0) != 0)
+      continue;
+    CREMA_TRY(auto replies, std::move(answered));
     auto& page = replies[0].elements;
     if (page.size() != 2)
       return fail("the reply to SCAN cannot be read");

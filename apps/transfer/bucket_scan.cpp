@@ -92,6 +92,8 @@ command_words bucket_scan::scan_command(const std::string& cursor) const {
     words.insert(words.end(), {"GROUP", scope_.group});
   if (scope_.reachable || accepts_gaps_)
     words.emplace_back("REACHABLE");
+  if (!asks_all_owners_ && bucket_.listing_owners != 0)
+    words.insert(words.end(), {"PR", std::to_string(bucket_.listing_owners)});
   return words;
 }
 
@@ -107,6 +109,8 @@ result<resp_reply> bucket_scan::list(const std::string& cursor) {
     CREMA_CHECK(give_up_all_owners());
     return list(cursor);
   }
+  if (page->is_error() && page->text == "ERR syntax error" && std::exchange(bucket_.listing_owners, 0) != 0)
+    return list(cursor);
   if (page->is_error())
     return fail(without_code(page->text));
   const auto& fields = page->elements;

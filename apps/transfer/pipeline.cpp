@@ -123,6 +123,8 @@ void pipeline::learn(const nlohmann::json& status) {
     read_partitions(b, partitions_, buckets_.back());
     buckets_.back().evicts_expiring =
         number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").rfind("volatile-", 0) == 0;
+    if (!buckets_.back().strong && text_in(b, "quorum") == "sloppy")
+      buckets_.back().listing_owners = std::max<uint64_t>(number_in(b, "r"), 1); // The number is 0 for "local".
   }
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }

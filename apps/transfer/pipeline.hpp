@@ -32,6 +32,9 @@ struct bucket_facts {
   bool convergent = false;    ///< Its conflict rule is crdt.
   uint32_t partitions = 0;    ///< Unless `one_partition`. A bucket that was sharded later may have fewer than the ring.
   bool evicts_expiring = false; ///< It has a budget with a volatile policy.
+  /// The PR without which fallback nodes could answer a SCAN, and miss keys. 0: the bucket has no fallbacks. An older
+  /// node takes the option for a syntax error, and lists only owners.
+  uint64_t listing_owners = 0;
 
   /// The number by which KV.SNAPSHOT knows the key's partition.
   std::string partition_of(std::string_view key) const;

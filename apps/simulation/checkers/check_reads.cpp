@@ -213,6 +213,8 @@ void check_listings(const evidence& e, const model& m, const std::vector<listed_
     operation read;
     read.node = page.node;
     read.request.bucket = page.asked.bucket;
+    read.request.read = page.asked.read;
+    read.request.read_owners = page.asked.read_owners;
     read.must_succeed = page.must_succeed;
     read.result = outcome::ok;
     read.invoked = page.invoked;

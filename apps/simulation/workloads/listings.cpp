@@ -17,6 +17,9 @@ void listings::start() {
       query.partition = static_cast<partition_id>(random_.below(w_.cluster().partitions));
       query.keys_max = random_.one_in(2) ? 0 : 3;
       query.bytes_max = random_.one_in(2) ? 0 : 50;
+      query.read = level();
+      query.read_owners = level();
+      query.names_hidden = random_.one_in(8);
       if (random_.one_in(3) && !pages_.empty())
         query.until = pages_[random_.below(pages_.size())].told.until;
       ask(node, std::move(query), false);
@@ -25,6 +28,13 @@ void listings::start() {
       sample(node, bucket);
     start();
   });
+}
+
+protocol::quorum_level listings::level() {
+  using kind = protocol::quorum_level::kind;
+  constexpr kind all[] = {
+      kind::bucket_default, kind::bucket_default, kind::bucket_default, kind::one, kind::quorum, kind::all};
+  return {all[random_.below(std::size(all))], 0};
 }
 
 void listings::sample(size_t node, const protocol::bucket& bucket) {

@@ -39,6 +39,7 @@ public:
   const std::vector<listed_page>& pages() const { return pages_; }
 
 private:
+  protocol::quorum_level level();
   void sample(size_t node, const protocol::bucket& bucket);
   void ask(size_t node, key_query query, bool must_succeed);
 
