@@ -36,8 +36,8 @@ leaderless_operation::leaderless_operation(operation_context& context, request_s
     writing_ = false;
     read.become_probe();
   }
-  if (request.write.is_local() && request.read.is_default()) // Clients cannot set R for a write that reads first.
-    request.read = request.write;
+  if (request.write.is_local()) // Trying the bucket's R first would make the write wait for other zones.
+    lower_read_quorum();
 }
 
 leaderless_operation::any_rule leaderless_operation::choose_rule(const operation_part& part) const {
@@ -88,6 +88,20 @@ void leaderless_operation::read_again() {
   replicas.next_round();
   read.start();
   take_next_step();
+}
+
+bool leaderless_operation::lower_read_quorum() {
+  if (!request.reads_for_write() || read.is_probe())
+    return false;
+  std::vector<node_id> owners{nodes_.begin(), nodes_.begin() + replicas.owners()};
+  auto lower =
+      protocol::read_levels_within_write({context_.peers.ring(), *bucket, context_.env->self, owners},
+                                         {request.read, request.read_owners}, request.write, request.write_owners);
+  if (!lower)
+    return false;
+  request.read = lower->r;
+  request.read_owners = lower->pr;
+  return true;
 }
 
 void leaderless_operation::then(result<next_step> step) {
@@ -176,7 +190,14 @@ void leaderless_operation::on_reminder() {
 
 bool leaderless_operation::take_more_time() {
   auto waits = read.take_extension() && !has_deadline_of_write();
-  return !answered && (waits || rule().is_patient());
+  if (answered)
+    return false;
+  if (waits || rule().is_patient())
+    return true;
+  auto reads_again = read.is_running() && !read.quorum().replied() && lower_read_quorum();
+  if (reads_again)
+    read_again();
+  return reads_again;
 }
 
 void leaderless_operation::on_deadline() {

@@ -154,7 +154,9 @@ void read_phase::reply_object(const std::string& object) {
 /// A replica refuses a read as busy only after it has spent a part of the read timeout on others (read_queue.cpp), so a
 /// read that is repeated at once does not spin.
 void read_phase::reply_failed(errc why, const protocol::shortfall& missing) {
-  if (!op_.session().takes_failed_read())
+  if (op_.lower_read_quorum())
+    op_.then(next_step::read_again);
+  else if (!op_.session().takes_failed_read())
     why == errc::busy&& may_wait() ? op_.then(next_step::read_again) : op_.replicas.reply_failed(why, missing);
 }
 
