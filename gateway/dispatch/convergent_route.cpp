@@ -27,13 +27,14 @@ result<std::string_view> first_key_of(const call& c) {
 }
 
 /// Refuses what the coordinator would refuse only after much work.
-result<void> check_program_size(const call& c, const commands::key_access& access) {
-  for (auto argument : c.args)
-    if (!c.spec.has(flag::checks_absence)) // RESTORE checks the values in its payload.
+result<void> check_program_size(const commands::command_spec& spec, const argument_views& args,
+                                const commands::key_access& access) {
+  for (auto argument : args)
+    if (!spec.has(flag::checks_absence)) // RESTORE checks the values in its payload.
       CREMA_CHECK(check_value(argument));
   if (!commands::convergent_max.admits(access.members.size(), 0, true))
     return fail(commands::convergent_max.refusal());
-  return check_request_size(c.args);
+  return check_request_size(args);
 }
 
 result<void> queue_on_one_key(call& c, std::string_view key) {
@@ -121,7 +122,7 @@ public:
       auto query = access.needs_all && position_of_only_key(c) != 0 ? protocol::strong::encode_command(c.args) : "";
       return quorum_read(c, protocol::convergent::select_for(std::move(access), query));
     }
-    CREMA_CHECK(check_program_size(c, access));
+    CREMA_CHECK(check_program_size(c.spec, c.args, access));
     if (is_queued)
       return queue_on_one_key(c, key);
     if (c.spec.name == commands::merge_of_sketch && c.args.size() > 2)
@@ -133,6 +134,12 @@ public:
 
   result<client_request> request_for(const protocol::bucket& bucket, uint32_t partitions,
                                      const key_operation& what) const override {
+    if (what.what == key_operation::kind::update) {
+      argument_views args{what.command.begin(), what.command.end()};
+      const auto& data = *commands::data_commands().find(args.front());
+      CREMA_CHECK(check_program_size(data, args, commands::access_of(data, {args, 0})));
+      return convergent_request(bucket, what.key, protocol::strong::encode_command(args));
+    }
     CREMA_TRY(auto request, quorums_.request_for(bucket, partitions, what));
     if (what.what == key_operation::kind::get && !what.with_members)
       request.value = protocol::convergent::selection{{}, true, false, true}.encode();

@@ -84,10 +84,15 @@ result<void> quorum_remove(call& c) {
 }
 
 /// The coordinator runs the command on the values that it reads, and amends or removes exactly those.
+result<client_request> expiry_request(const protocol::bucket& bucket, const argument_views& args) {
+  CREMA_CHECK(check_key(args[1]));
+  auto request = quorum_request(request_kind::amend, bucket, args[1]);
+  request.value = protocol::strong::encode_command(args);
+  return request;
+}
+
 result<void> update_expiry(call& c) {
-  CREMA_CHECK(check_key(c.args[1]));
-  auto request = quorum_request(request_kind::amend, c.client.bucket(), c.args[1]);
-  request.value = protocol::strong::encode_command(c.args);
+  CREMA_TRY(auto request, expiry_request(c.client.bucket(), c.args));
   c.requests.ask(c, std::move(request), write_primary_reply());
   return {};
 }
@@ -191,6 +196,8 @@ public:
 
   result<client_request> request_for(const protocol::bucket& bucket, uint32_t partitions,
                                      const key_operation& what) const override {
+    if (what.what == key_operation::kind::update) // This route serves no other update.
+      return expiry_request(bucket, {what.command.begin(), what.command.end()});
     constexpr request_kind kinds[] = {request_kind::get, request_kind::put, request_kind::remove};
     auto request = quorum_request(kinds[static_cast<size_t>(what.what)], bucket, what.key);
     request.value = what.value;
