@@ -41,8 +41,8 @@ class Http(ClusterCase):
         self.assertEqual(ask(n3, "PUT", cart, b"apples, \xff", If_Match=first.etag).status, 204)
         both = ask(n1, "GET", cart)
         self.assertEqual(both.status, 300)
-        self.assertEqual({json.dumps(x) for x in both.json()["siblings"]},
-                         {'{"value": "apples, pears"}', '{"value_base64": "YXBwbGVzLCD/"}'})
+        self.assertEqual({(x.get("value"), x.get("value_base64")) for x in both.json()["siblings"]},
+                         {("apples, pears", None), (None, "YXBwbGVzLCD/")})
         parts = ask(n1, "GET", cart, Accept="multipart/mixed")
         self.assertIn(b"\r\n\r\napples, \xff\r\n", parts.body)
         self.assertEqual(ask(n2, "PUT", cart, b"all", If_Match=both.etag).status, 204)

@@ -170,6 +170,7 @@ TEST(ConfigProblems, AFieldOfTheWrongTypeIsRefused) {
       {with("/buckets/1/mode", "1"), "buckets[1].mode", "1 is not a string (allowed: one of eventual"},
       {with("/buckets/1/sloppy", "\"true\""), "buckets[1].sloppy", "\"true\" is a string, not a boolean"},
       {with("/buckets/1/sloppy", "1"), "buckets[1].sloppy", "1 is not a boolean (allowed: true or false)"},
+      {with("/buckets/1/pr", "2"), "buckets[1].pr", "2 is more than r, 1"},
       {with("/timeouts", "1000"), "timeouts", "1000 is not an object"},
       {with("/timeouts/read_ms", "\"1s\""), "timeouts.read_ms", "not an integer"},
       {with("/durability_interval_ms", "null"), "durability_interval_ms", "null is not an integer"},

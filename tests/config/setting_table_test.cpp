@@ -13,14 +13,20 @@ namespace {
 using nlohmann::json;
 
 TEST(SettingTable, EachSettingIsParsedStoredAndPrinted) {
-  const json examples{
-      {"sloppy", false},           {"durability", "fsync"}, {"read_repair", "foreground"},      {"primary_zone", "b"},
-      {"ordered_pipelines", true}, {"maxmemory", 1000},     {"maxmemory_policy", "allkeys-lru"}};
+  const json examples{{"sloppy", false},
+                      {"durability", "fsync"},
+                      {"read_repair", "foreground"},
+                      {"primary_zone", "b"},
+                      {"ordered_pipelines", true},
+                      {"maxmemory", 1000},
+                      {"maxmemory_policy", "allkeys-lru"},
+                      {"pr", 1},
+                      {"pw", 2}};
   protocol::for_each_setting(protocol::scope::all, [&](const auto& row) {
     SCOPED_TRACE(row.name);
     const auto& value = examples.at(row.name);
-    auto is_basic = (row.applies_to & protocol::scope::basic) != 0;
-    json filed{{"name", "only"}, {"mode", is_basic ? "eventual" : "strong"}, {row.name, value}};
+    auto is_strong = (row.applies_to & protocol::scope::only_strong) != 0;
+    json filed{{"name", "only"}, {"mode", is_strong ? "strong" : "eventual"}, {row.name, value}};
     auto parsed = parse_config(test::with("/buckets", json::array({filed}).dump()), "test.json");
     ASSERT_TRUE(parsed.config) << test::describe(parsed);
     auto stored = protocol::decode_ring(protocol::encode_ring(claim_ring(*parsed.config)));

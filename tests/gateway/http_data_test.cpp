@@ -131,7 +131,8 @@ TEST_F(HttpData, NothingInABatchIsIgnored) {
                "Content-Type: application/json\r\n")
         .status;
   };
-  EXPECT_EQ(post("?ttl=60", R"("value": "1")"), 400);
+  for (const auto* query : {"?ttl=60", "?w=4", "?r=0"})
+    EXPECT_EQ(post(query, R"("value": "1")"), 400) << query;
   for (const auto* fields : {R"("value": "1", "if_match": "")", R"("value": "1", "value_ttl": 5)",
                              R"("value_base64": "QQ==QQ==")", R"("value_base64": "  ==")"})
     EXPECT_EQ(post("", fields), 400) << fields;
@@ -143,6 +144,7 @@ TEST_F(HttpData, WhatTheBucketCannotPromiseIsRefused) {
     auto refused = ask("PUT", "/buckets/default/keys/a", "x", condition);
     EXPECT_EQ(refused.status, 409) << condition;
     EXPECT_EQ(refused.parsed()["code"], "needs_strong_bucket");
+    EXPECT_NE(refused.parsed().value("message", "").find("needs a strong bucket"), std::string::npos);
   }
   EXPECT_EQ(ask("GET", "/buckets/default/keys/a").status, 404) << "nothing was written";
 }
@@ -154,9 +156,11 @@ TEST_F(HttpData, SaysWhatIsWrongWithARequest) {
     std::string code;
   } const cases[] = {{"GET", "/buckets/none/keys/a", 404, "no_such_bucket"},
                      {"GET", "/nothing", 404, "no_such_path"},
-                     {"POST", "/buckets/default/keys/a", 405, "wrong_method"},
+                     {"PATCH", "/buckets/default/keys/a", 405, "wrong_method"},
                      {"GET", "/buckets/default/keys/a?r=9", 400, "bad_parameter"},
                      {"GET", "/buckets/default/keys/a?w=1", 400, "bad_parameter"},
+                     {"GET", "/buckets/default/keys/a?ttl=1", 400, "bad_parameter"},
+                     {"POST", "/buckets/default/keys/a", 415, "wrong_type"},
                      {"PUT", "/buckets/default/keys/a?ttl=-1", 400, "bad_parameter"},
                      {"PUT", "/buckets/default/keys/a?ttl_ms=1x", 400, "bad_parameter"},
                      {"GET", "/buckets/default/keys?limit=0", 400, "bad_parameter"},
@@ -228,13 +232,40 @@ TEST_F(HttpData, ManyOperationsInOneRequest) {
 TEST_F(HttpData, OfAMalformedListNothingIsDone) {
   json good{{"op", "put"}, {"key", "a"}, {"value", "1"}};
   for (const auto& bad : {json{{"op", "put"}, {"key", "b"}}, json{{"op", "eat"}, {"key", "b"}}, json{{"op", "get"}},
-                          json{{"op", "get"}, {"key", "a"}}, json{{"op", "get"}, {"key", "b"}, {"ttl", 1}}, json(7)}) {
+                          json{{"op", "get"}, {"key", "a"}}, json{{"op", "get"}, {"key", "b"}, {"ttl", 0}}, json(7)}) {
     auto refused = ask_many({good, bad});
     EXPECT_EQ(refused.status, 400) << bad;
     EXPECT_EQ(refused.parsed()["code"], "bad_request");
   }
   EXPECT_EQ(ask("GET", "/buckets/default/keys/a").status, 404);
   EXPECT_EQ(ask("POST", "/buckets/default/keys", "[]").status, 415) << "as a form of a web page would";
+}
+
+TEST_F(HttpData, AMalformedUpdateIsRefused) {
+  for (const auto* body :
+       {"[]", "{", R"({"op": "put", "value": "1"})", R"({"op": "persist", "key": "b"})", R"({"op": "expire"})",
+        R"({"op": "expire", "ttl": 1, "ttl_ms": 1})", R"({"op": "expire", "ttl": 18446744073709551615})",
+        R"({"op": "increment", "by": "x"})", R"({"op": "increment", "field": "f", "member": "m"})",
+        R"({"op": "add", "members": []})", R"({"op": "add", "members": [1]})",
+        R"({"op": "add", "type": "list", "members": ["a"]})", R"({"op": "add", "type": "hash", "members": ["a"]})",
+        R"({"op": "add", "members": [{"member": "a", "score": 1}]})",
+        R"({"op": "add", "type": "zset", "members": [{"member": "a"}]})"}) {
+    auto refused = ask("POST", "/buckets/default/keys/a", body, "Content-Type: application/json\r\n");
+    EXPECT_EQ(refused.parsed().value("code", ""), "bad_request") << body;
+  }
+}
+
+TEST_F(HttpData, AnUpdateNeedsTheRightsOfItsCommand) {
+  auto opts = resp::test_options();
+  opts.cluster_now.stored = {{"default", "on nopass ~a resetchannels -@all +incrby +expire"}};
+  start(std::move(opts));
+  auto status_of = [this](const std::string& key, const std::string& body) {
+    return ask("POST", "/buckets/default/keys/" + key, body, "Content-Type: application/json\r\n").status;
+  };
+  EXPECT_EQ(status_of("a", R"({"op": "increment"})"), 409) << "allowed, but the bucket has no counters";
+  EXPECT_EQ(status_of("b", R"({"op": "increment"})"), 403);
+  EXPECT_EQ(status_of("a", R"({"op": "add", "members": ["x"]})"), 403);
+  EXPECT_EQ(status_of("a", R"({"op": "get", "ttl": 5})"), 403) << "it may renew, but not read";
 }
 
 TEST_F(HttpData, ListsKeysAndGoesOnWhereItEnded) {

@@ -213,6 +213,17 @@ TEST(KvCommands, OwnersAmongThoseCanBeAskedFor) {
   EXPECT_EQ(d.port.open.at(2).request.write_owners.level, level::one);
 }
 
+TEST(KvCommands, GetTellsWhenEachSiblingWasWritten) {
+  dialogue d;
+  in_carts(d).send({"KV.GET", "k", "TIMES", "TTL", "R", "1"});
+  client_reply found;
+  found.values = {{"b", 0, from_micros(9) + 1}, {"a", 0, from_micros(7)}};
+  d.answer(0, found);
+  EXPECT_EQ(d.heard(),
+            "*4\r\n" + bulk(token(1, "k", {})) + encoded({"b", "a"}) + "*2\r\n:-1\r\n:-1\r\n*2\r\n:9\r\n:7\r\n");
+  EXPECT_EQ(d.call({"KV.GET", "k", "TIMES", "TIMES"}), "-ERR syntax error\r\n");
+}
+
 TEST(KvCommands, AReadSaysHowItRepairs) {
   dialogue d;
   d.send({"KV.GET", "k", "REPAIR", "Foreground"});
@@ -299,7 +310,7 @@ TEST(KvCommands, OptionsThatDoNotBelongAreSyntaxErrors) {
                                              {"KV.GET", "k", "R"},
                                              {"KV.GET", "k", "R", "1", "R", "1"},
                                              {"KV.GET", "k", "PX", "1"},
-                                             {"KV.PUT", "k", "v", "R", "1"},
+                                             {"KV.PUT", "k", "v", "TIMES"},
                                              {"KV.PUT", "k", "v", "NX"},
                                              {"KV.DEL", "k", "PX", "1"}})
     EXPECT_EQ(d.call(args), "-ERR syntax error\r\n");

@@ -38,6 +38,19 @@ TEST(Reach, ABucketThatReadsOneCopyIsServedByEachOwner) {
   EXPECT_TRUE(serves_a_key(ring, {node_id{0}}));
 }
 
+TEST(Reach, FallbacksDoNotCountForPrAndPw) {
+  auto ring = four_nodes(true);
+  ring.owners.assign(8, {node_id{0}, node_id{1}, node_id{2}});
+  auto& b = ring.buckets.front();
+  std::set<node_id> up{node_id{0}, node_id{3}};
+  EXPECT_TRUE(serves_bucket(ring, b, up));
+  b.pw = 2;
+  EXPECT_FALSE(serves_bucket(ring, b, up));
+  EXPECT_TRUE(serves_a_key(ring, up)) << "to readers";
+  b.pr = 2;
+  EXPECT_FALSE(serves_a_key(ring, up));
+}
+
 TEST(Reach, ALocalQuorumNeedsTheOwnersOfTheNodesZone) {
   auto ring = four_nodes(false);
   ring.members[2].zone = ring.members[3].zone = "b";

@@ -53,6 +53,8 @@ const feature_case feature_cases[] = {
     {"vacated", 10, 31, [](ring& x) { x.members[0].state = member_state::vacated; }},
     {"sharded", 11, 31, [](ring& x) { x.buckets[0].predecessor = 5; }},
     {"returned", 12, 32, [](ring& x) { x.members[0].state = member_state::returned; }},
+    {"pr", 13, 32, [](ring& x) { x.buckets[0].pr = 1; }},
+    {"pw", 13, 32, [](ring& x) { x.buckets[0].pw = 2; }},
 };
 
 TEST(RingFeatures, EachHasItsFormatAndKeepsOlderNodesOut) {

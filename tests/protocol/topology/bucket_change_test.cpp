@@ -111,6 +111,19 @@ TEST_F(BucketChanges, SetsWhatMovesNothingWhateverIsUnderWay) {
   }
 }
 
+TEST_F(BucketChanges, KeepsPwWithinW) {
+  bucket_settings owners;
+  owners.pw = 3;
+  EXPECT_NE(refusal(set_bucket{"default", owners}).find("pw = 3 does not fit w = 2"), std::string::npos);
+  owners.pw = 2;
+  EXPECT_NE(refusal(create_bucket{"jobs", {}, conflict_rule::lww, owners, bucket_mode::strong})
+                .find("pw has no meaning in a strong bucket"),
+            std::string::npos);
+  go_to(plan(set_bucket{"default", owners}).after);
+  EXPECT_EQ(of("default").pw, 2U);
+  EXPECT_NE(refusal(set_bucket{"default", numbers({}, {}, 1)}).find("pw = 2 does not fit w = 1"), std::string::npos);
+}
+
 TEST_F(BucketChanges, WarnsOfWhatIsLostAndOfWhatReadsMayMiss) {
   go_to(plan(create_bucket{"carts", {}, conflict_rule::lww, {}}).after);
   EXPECT_EQ(plan(drop_bucket{"carts"}).warnings.front(),
