@@ -1,6 +1,7 @@
 #include "apps/simulation/simulation.hpp"
 
 #include "apps/simulation/checkers/busy_partition.hpp"
+#include "apps/simulation/checkers/check_renewals.hpp"
 #include "apps/simulation/checkers/checkers.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
 #include "apps/simulation/checkers/crdt_promises.hpp"
@@ -336,6 +337,7 @@ private:
     check_buckets(e, out);
     check_reads(e, m, out);
     check_writes(e, m, out);
+    check_renewals(e, m, out);
     check_sets(e, m, out);
     check_crdt_replies(e, m, listings_.pages(), out);
     check_crdt_promises(e, m, out);

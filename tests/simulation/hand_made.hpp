@@ -1,6 +1,7 @@
 // Histories written by hand, to show the checkers something wrong (or right) without running anything.
 #pragma once
 
+#include "apps/simulation/checkers/check_renewals.hpp"
 #include "apps/simulation/checkers/checkers.hpp"
 
 #include <gtest/gtest.h>
@@ -125,6 +126,7 @@ protected:
     check_replies(e, out);
     check_reads(e, m, out);
     check_writes(e, m, out);
+    check_renewals(e, m, out);
     check_sets(e, m, out);
     check_lww_order(e, m, out);
     check_monotonic_reads(e, m, out);

@@ -74,7 +74,11 @@ public:
     return run_again(answer.data);
   }
 
-  void after_write(dot given) override { reply(acknowledgement(given)); }
+  void after_write(dot given) override {
+    if (removes_ && has_siblings())
+      also_replace(removed_);
+    reply(acknowledgement(given));
+  }
 
 private:
   bool has_siblings() const { return op_.bucket->conflict == conflict_rule::siblings; }

@@ -62,10 +62,10 @@ bool follows(const evidence& e, const key_model& k, const operation& read, const
   if (e.bucket(k.bucket).conflict == conflict_rule::lww && !shown.empty())
     return !shown.front()->is_older(w);
   auto before = [&](const write_record* x) { return w.replaces.contains(x->id); };
-  if (any_of(shown, before))
+  if (any_of(shown, before) && w.amendments.empty()) // An amendment brings a sibling without what that has replaced.
     return false;
   auto it = [&](const write_record* x) { return x == &w; };
-  if (any_of(shown, it) || w.expires_at != 0)
+  if (any_of(shown, it) || w.may_expire())
     return true;
   if (e.bucket(k.bucket).conflict == conflict_rule::siblings)
     return any_of(w.replaced_by, [&](size_t i) { return k.writes[i].at <= read.completed; });

@@ -34,9 +34,10 @@ public:
       if (shown_[found->second])
         return report("siblings are exact", fmt::format("it returned {} twice", name_of(w, e_)));
       shown_[found->second] = true;
-      if (v.time != w.time || v.expires_at != w.expires_at)
+      auto has_expiry = [&v](const auto& x) { return x.expires_at == v.expires_at; };
+      if (v.time != w.time || (!has_expiry(w) && none_of(w.amendments, has_expiry)))
         return report("nothing invented", fmt::format("it returned {} with another time or expiry", name_of(w, e_)));
-      if (clock_.gone_for_sure(w))
+      if (clock_.has_passed(v.expires_at))
         return report("nothing resurrected", fmt::format("it returned {}, which had expired", name_of(w, e_)));
     }
     if (is_register())
@@ -114,7 +115,8 @@ private:
       if (shown_[i] && !claimed[i])
         return report("contexts are exact",
                       fmt::format("its context does not contain {}, which it returned", name_of(w, e_)));
-      if (shown_[i] && replaced)
+      // An amendment can bring a sibling before its own write, which names the values that it replaces.
+      if (shown_[i] && replaced && k_.writes[*by].amendments.empty())
         return report("siblings are exact",
                       fmt::format("it returned {}, though its context contains {}, which replaced it", name_of(w, e_),
                                   name_of(k_.writes[*by], e_)));

@@ -1,6 +1,7 @@
 // Buckets with sessions: nobody goes back in time, whichever nodes he asks (docs/internals/causal.md). What a client
 // has seen follows from the operations alone: the versions that it read and wrote, what their writers had seen, and
 // what the clients had seen whose sessions it has merged.
+#include "apps/simulation/checkers/check_renewals.hpp"
 #include "apps/simulation/checkers/checkers.hpp"
 
 #include <fmt/format.h>
@@ -69,6 +70,10 @@ private:
     return find_value(m_.keys(), {op.request.bucket, op.request.key});
   }
 
+  static bool is_checked_as_read(const operation& op) {
+    return op.is_read() || op.request.what == client_request::kind::amend;
+  }
+
   void begin(size_t i) {
     const auto& op = e_.operations[i];
     if (!op.in_session)
@@ -88,7 +93,8 @@ private:
     }
     const auto* k = key_of(op);
     auto own = becomes_.find(i);
-    if (op.is_read() || k == nullptr || own == becomes_.end() || e_.bucket(k->bucket).conflict != conflict_rule::lww)
+    if (is_checked_as_read(op) || k == nullptr || own == becomes_.end() ||
+        e_.bucket(k->bucket).conflict != conflict_rule::lww)
       return;
     const auto& mine = k->writes[own->second];
     for (size_t w = 0; w < k->writes.size(); ++w)
@@ -107,6 +113,8 @@ private:
     auto shown = versions(*k, op, i);
     if (op.is_read())
       check(*k, op, i, shown);
+    if (is_checked_as_read(op) && !e_.bucket(k->bucket).is_convergent())
+      check_renewals_seen(*k, op, i);
     auto& c = clients_.at(op.client);
     learn(*k, shown, c.seen);
     c.answered.set(i);
@@ -154,7 +162,9 @@ private:
       const auto& x = k.writes[w]; // Two nodes may give one time.
       auto same = x.time == op.latest &&
                   (op.values.empty() ? x.remove || x.expires_at != 0 : !x.remove && x.value == op.values.front().value);
-      if (lww ? same : op.context.contains(x.id))
+      auto has_its_expiry = [&x](const client_value& v) { return v.expires_at == x.expires_at; };
+      auto is_hidden = x.is_amendment() && x.id != op.written && none_of(op.values, has_its_expiry);
+      if (lww ? same : op.context.contains(x.id) && !is_hidden)
         result.insert(w);
     }
     return result;
@@ -186,14 +196,25 @@ private:
         continue;
       const auto& x = k.writes[w];
       auto there = lww ? any_of(shown, [&](size_t s) { return !k.writes[s].is_older(x); }) : op.context.contains(x.id);
-      if (there || is_lost(x) || (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
-          is_forgotten(k, w, op) || (lww && lost_to_one_that_is_gone(k, x, i)))
+      if (there || !x.amended_siblings.empty() || is_lost(x) ||
+          (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) || is_forgotten(k, w, op) ||
+          (lww && lost_to_one_that_is_gone(k, x, i)))
         continue;
       out_.push_back({"sessions never go back in time",
                       fmt::format("{}. It had seen {}, or what came after that, when {}", describe(op, e_.cluster),
                                   name_of(x, e_), describe(told_by(op.client, first + w), e_.cluster)),
                       op.completed});
     }
+  }
+
+  void check_renewals_seen(const key_model& k, const operation& op, size_t i) {
+    auto lww = e_.bucket(k.bucket).conflict == conflict_rule::lww;
+    auto fault = missed_renewal(e_, k, op, [&](size_t w) {
+      return at_begin_[i][first_.at(&k) + w] && !is_lost(k.writes[w]) && !is_forgotten(k, w, op) &&
+             !(lww && lost_to_one_that_is_gone(k, k.writes[w], i));
+    });
+    if (!fault.empty())
+      out_.push_back({"sessions never go back in time", describe(op, e_.cluster) + ": " + fault, op.completed});
   }
 
   const evidence& e_;

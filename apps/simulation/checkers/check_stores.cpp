@@ -75,11 +75,12 @@ public:
       if (present && replaced)
         return report(fmt::format("{}, though its clock knows {}, which replaced it", name_of(w, e_),
                                   name_of(k_.writes[*by], e_)));
-      if (present && !known_[i])
+      const auto* amendment = latest_amendment(w);
+      if (present && !known_[i] && amendment == nullptr)
         return report(fmt::format("{}, though its clock does not know it", name_of(w, e_)));
-      if (present && !same_content(x, w))
+      if (present && !same_content(x, w, amendment))
         return report(fmt::format("{} with another content than its dot source wrote", name_of(w, e_)));
-      if (x.seen.contains(w.id) && !known_[i] && !replaced && !w.closed)
+      if (x.seen.contains(w.id) && !present && !known_[i] && !replaced && !w.closed)
         return report(fmt::format("the claim that {} is replaced, which nothing it knows has done", name_of(w, e_)));
       if (replaced && !clock_.contains(w.id) && !x.seen.contains(w.id))
         return report(fmt::format("no note that {} is replaced, though its clock knows {}", name_of(w, e_),
@@ -101,11 +102,19 @@ private:
     return (x.value == w.value && x.expires_at == w.expires_at) ||
            (w.expires_at != 0 && x.value.empty() && x.expires_at == 1);
   }
-  static bool same_content(const protocol::siblings_object& x, const write_record& w) {
+  /// Null: the clock knows no amendment of this sibling.
+  const write_record* latest_amendment(const write_record& w) const {
+    auto found =
+        std::find_if(w.amendments.rbegin(), w.amendments.rend(), [this](const auto& x) { return known_[x.index]; });
+    return found != w.amendments.rend() ? &k_.writes[found->index] : nullptr;
+  }
+  static bool same_content(const protocol::siblings_object& x, write_record w, const write_record* amendment) {
+    if (amendment != nullptr)
+      w.expires_at = amendment->expires_at;
     return any_of(x.siblings, [&](const auto& s) { return s.id == w.id && s.time == w.time && has_value_of(s, w); });
   }
   /// Nothing may be left of it: it is a tombstone, or it expires (the wall clocks may differ, so no matter when).
-  static bool may_be_cleaned(const write_record& w) { return w.remove || w.expires_at != 0; }
+  static bool may_be_cleaned(const write_record& w) { return w.remove || w.may_expire(); }
   void report(const std::string& what) {
     out_.push_back(
         {exact_clock, fmt::format("{} holds of {}: {}", e_.cluster.nodes[node_].name, name_of(k_, e_), what), {}});
@@ -175,6 +184,7 @@ std::string state_of(const storage::store& store, vnode_id vnode, const key_mode
   erase_if(x->siblings, [&](const auto& s) { return protocol::expired(s.expires_at, now_ms); });
   // What it names as replaced although the clock lacks it may have been lost with a disk, and is nowhere.
   x->seen = {};
+  x->amendments.clear();
   return x->empty() ? std::string{} : protocol::encode_siblings(*x);
 }
 

@@ -122,7 +122,7 @@ std::string describe(const operation& op, const config::cluster_config& cluster)
   auto what = op.is_read()                                      ? fmt::format("read {}", where)
               : op.request.what == client_request::kind::remove ? fmt::format("removed {}", where)
               : op.request.what == client_request::kind::amend
-                  ? fmt::format("had {} expire at {}", where, op.request.expires_at)
+                  ? fmt::format("got {} and had it expire at {} (0: now)", where, op.request.expires_at)
                   : fmt::format("wrote {} to {}", write_name(op.request.value), where);
   if (bucket != nullptr && bucket->is_convergent() && !crdt_commands_of(op.request).empty()) {
     auto text_of = [](const auto& args) { return fmt::format("{}", fmt::join(args, " ")); };

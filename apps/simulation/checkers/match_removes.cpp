@@ -45,7 +45,7 @@ public:
   remove_check(const evidence& e, const key_model& k, findings& out)
       : e_(e), k_(k), out_(out), lww_(e.bucket(k.bucket).conflict == conflict_rule::lww) {
     for (size_t i = 0; i < k.writes.size(); ++i)
-      if (k.writes[i].remove)
+      if (k.writes[i].remove && !k.writes[i].is_amendment())
         named_.push_back(i);
     for (auto i : k.removes)
       (e.operations[i].result == outcome::not_done ? refused_ : asked_).push_back(i);

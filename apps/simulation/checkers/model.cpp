@@ -1,9 +1,9 @@
 #include "apps/simulation/checkers/model.hpp"
 
+#include "apps/simulation/checkers/check_renewals.hpp"
 #include "apps/simulation/checkers/crdt_state.hpp"
 #include "apps/simulation/checkers/match_removes.hpp"
 #include "apps/simulation/sites/zone_quorums.hpp"
-#include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
 
@@ -27,9 +27,10 @@ std::string name_of(const key_model& k, const evidence& e) {
 
 std::string name_of(const write_record& w, const evidence& e) {
   return fmt::format("{} (dot {}, named by {} at {})",
-                     w.delta    ? "a delta"
-                     : w.remove ? "a remove"
-                                : write_name(w.value),
+                     w.delta                       ? "a delta"
+                     : !w.amended_siblings.empty() ? "an amendment"
+                     : w.remove                    ? "a remove"
+                                                   : write_name(w.value),
                      show(w.id), e.cluster.nodes[w.dot_source].name, show(w.at));
 }
 
@@ -48,11 +49,16 @@ model::model(const evidence& e, findings& out) {
           w.operation = i;
       continue;
     }
+    if (op.request.what == kind::amend)
+      k.amending.push_back(i);
     if (op.is_read() && op.result == outcome::ok)
       k.reads.push_back(i);
     if (op.acknowledged())
       k.confirmed.push_back(i);
-    if (op.request.what == kind::remove)
+    auto is_own_remove = [&op](const write_record& w) { return w.id == op.written && !w.is_amendment(); };
+    auto may_remove_siblings = op.request.what == kind::amend && e.bucket(k.bucket).conflict != conflict_rule::lww &&
+                               (op.result != outcome::ok || any_of(k.writes, is_own_remove));
+    if (op.request.what == kind::remove || may_remove_siblings)
       k.removes.push_back(i);
   }
   for (auto& [where, k] : keys_) {
@@ -74,6 +80,27 @@ std::vector<const key_model*> model::keys_of(vnode_id vnode) const {
   return result;
 }
 
+namespace {
+
+std::vector<protocol::sibling> amended_in(const protocol::siblings_object& delta) {
+  auto all = delta.amendments;
+  std::copy_if(delta.siblings.begin(), delta.siblings.end(), std::back_inserter(all),
+               [](const protocol::sibling& s) { return s.is_amended(); });
+  return all;
+}
+
+void link_amendments(key_model& k) {
+  for (size_t i = 0; i < k.writes.size(); ++i)
+    for (const auto& id : k.writes[i].amended_siblings)
+      if (auto* w = first_where(k.writes, [&id](const write_record& x) { return x.id == id; }))
+        w->amendments.push_back({i, k.writes[i].expires_at, k.writes[i].at});
+  for (auto& w : k.writes)
+    std::sort(w.amendments.begin(), w.amendments.end(),
+              [&k](const auto& a, const auto& b) { return k.writes[a.index].is_older(k.writes[b.index]); });
+}
+
+} // namespace
+
 void model::decode(const evidence& e, findings& out) {
   for (const auto& [dotted, named] : e.writes) {
     const auto& [vnode, id] = dotted;
@@ -94,6 +121,12 @@ void model::decode(const evidence& e, findings& out) {
       w.expires_at = object->expires_at;
       w.value = std::string{object->value};
       w.amends = object->amends;
+    } else if (auto amended = set ? amended_in(*set) : std::vector<protocol::sibling>{}; !amended.empty()) {
+      w.remove = true;
+      w.time = amended.front().amended_by.time;
+      w.expires_at = amended.front().expires_at;
+      for (const auto& s : amended)
+        w.amended_siblings.push_back(s.id);
     } else if (set && set->siblings.size() <= 1) {
       w.replaces = std::move(set->seen);
       w.remove = set->siblings.empty();
@@ -118,6 +151,7 @@ void model::decode(const evidence& e, findings& out) {
       for (size_t i = 0; i < k.writes.size() && !w.delta; ++i)
         if (k.writes[i].replaces.contains(w.id))
           w.replaced_by.push_back(i);
+    link_amendments(k);
   }
 }
 
@@ -126,7 +160,7 @@ namespace {
 /// True if the write replaces all of its request's context, and beyond that no value that was still there.
 bool has_context_of(const key_model& k, const operation& op, const write_record& w) {
   protocol::dot_clock asked = op.request.context.value_or(protocol::dot_clock{});
-  if (op.request.read_first && !op.request.context) {
+  if (op.request.begins_with_read() && !op.request.context) {
     if (op.result != outcome::ok)
       return true; // What was read is not known.
     asked = op.context;
@@ -140,7 +174,7 @@ bool has_context_of(const key_model& k, const operation& op, const write_record&
   }
   auto is_unseen_value = [&](const write_record& x) {
     auto is_earlier = [&](size_t j) { return k.writes[j].id != w.id && k.writes[j].at <= w.at; };
-    return w.replaces.contains(x.id) && !asked.contains(x.id) && !x.remove && !x.closed && x.expires_at == 0 &&
+    return w.replaces.contains(x.id) && !asked.contains(x.id) && !x.remove && !x.closed && !x.may_expire() &&
            none_of(x.replaced_by, is_earlier);
   };
   return w.replaces.covers(asked) && none_of(k.writes, is_unseen_value);
@@ -179,7 +213,7 @@ bool may_leave_nothing(const key_model& k, const write_record& w, sim_time until
 }
 
 bool may_be_of(const evidence& e, const key_model& k, const operation& op, const write_record& w) {
-  if (!w.remove || w.at < op.invoked || (op.result == outcome::ok && w.at > op.completed))
+  if (!w.remove || w.is_amendment() || w.at < op.invoked || (op.result == outcome::ok && w.at > op.completed))
     return false;
   if (e.bucket(k.bucket).conflict == conflict_rule::lww)
     return true;
@@ -187,6 +221,27 @@ bool may_be_of(const evidence& e, const key_model& k, const operation& op, const
 }
 
 namespace {
+
+/// The deadline names the request, because no two ask for the same one. The tombstone of a GETDEL has no name.
+void find_request_of_amendment(const evidence& e, const key_model& k, write_record& w, findings& out) {
+  auto is_request = [&](size_t i) {
+    const auto& op = e.operations[i];
+    if (op.result == outcome::ok || op.result == outcome::not_done)
+      return op.written == w.id;
+    return op.invoked <= w.at && (w.expires_at == op.request.expires_at || w.expires_at == 0);
+  };
+  auto has_value = [&w](const write_record& x) { return x.id == w.amends.id && x.value == w.value; };
+  const auto* found = first_where(k.amending, is_request);
+  // While a member runs an older release, a removal is an amendment that expires at once.
+  auto may_be_removal = !w.remove &&
+                        any_of(k.amending, [&](size_t i) { return e.operations[i].result != outcome::ok; }) &&
+                        w.expires_at <= e.faults.highest_wall_ms({}, w.at);
+  if ((found == nullptr && !may_be_removal) || (!w.remove && none_of(k.writes, has_value)))
+    out.push_back({"writes are what was asked for",
+                   fmt::format("{}: no client asked for the amendment {}", name_of(k, e), name_of(w, e)), w.at});
+  else if (found != nullptr && w.expires_at == e.operations[*found].request.expires_at && w.expires_at != 0)
+    w.operation = *found;
+}
 
 /// Was there a reason to write `first` once more, as `second`: a write that was there, and newer?
 bool beaten_between(const key_model& k, const write_record& first, const write_record& second) {
@@ -203,7 +258,9 @@ void model::assign(const evidence& e, key_model& k, findings& out) {
   std::map<size_t, int> times;      // How often it was written again.
   for (size_t i = 0; i < k.writes.size(); ++i) {
     auto& w = k.writes[i];
-    if (w.remove || w.amends.time != 0)
+    if (w.is_amendment())
+      find_request_of_amendment(e, k, w, out);
+    if (w.remove || w.is_amendment())
       continue;
     auto op = e.operations.writer_of(w.value);
     if (op == history::none || e.operations[op].request.key != k.key || e.operations[op].request.bucket != k.bucket) {
@@ -257,26 +314,30 @@ void model::assign_remove(const evidence& e, key_model& k, size_t operation) {
     k.acknowledged.push_back({operation, best, newest});
 }
 
-/// The moment names it: no two ask for the same one.
+/// A GETEX or GETDEL that returns a value must have amended or removed that value. A GETEX removes it if the deadline
+/// has passed.
 void model::assign_amendment(const evidence& e, key_model& k, size_t operation, findings& out) {
   const auto& op = e.operations[operation];
-  auto reply = op.values.empty() ? std::nullopt : protocol::strong::decode_reply(op.values.front().value);
-  if (reply && *reply == protocol::strong::reply::integer(0))
-    return; // There was nothing.
-  if (op.request.expires_at <= op.wall_completed)
-    return; // Perhaps the moment had passed: then the key was removed.
-  auto found = std::find_if(k.writes.begin(), k.writes.end(), [&op](const write_record& w) {
-    return w.amends.time != 0 && w.expires_at == op.request.expires_at;
-  });
-  auto first = found == k.writes.end() ? found : std::find_if(k.writes.begin(), k.writes.end(), [&](const auto& w) {
-    return w.id == found->amends.id;
-  });
-  if (first == k.writes.end() || first->value != found->value)
-    out.push_back({"writes are what was asked for",
-                   fmt::format("{}: no value was written with this expiry", describe(op, e.cluster)), op.completed});
-  else
-    k.acknowledged.push_back(
-        {operation, static_cast<size_t>(found - k.writes.begin()), static_cast<size_t>(found - k.writes.begin())});
+  auto value = value_in_reply(op);
+  if (!value)
+    return;
+  const auto* own = first_where(k.writes, [&op](const write_record& w) { return w.id == op.written; });
+  auto is_changed = [&](const write_record& w) {
+    return w.value == *value &&
+           (own->amends.id == w.id || contains(own->amended_siblings, w.id) || own->replaces.contains(w.id));
+  };
+  expiry_clock clock{e, op};
+  auto may_remove = op.request.expires_at == 0 || clock.may_have_passed(op.request.expires_at, op.invoked);
+  auto is_removal = [&] {
+    return own->expires_at == 0 ? own->remove : clock.may_have_passed(own->expires_at, own->at);
+  };
+  if (own == nullptr || none_of(k.writes, is_changed) ||
+      !((own->expires_at != 0 && own->expires_at == op.request.expires_at) || (may_remove && is_removal())))
+    return out.push_back({"writes are what was asked for",
+                          fmt::format("{}: {} did not get this expiry", describe(op, e.cluster), write_name(*value)),
+                          op.completed});
+  auto index = static_cast<size_t>(own - k.writes.data());
+  k.acknowledged.push_back({operation, index, index});
 }
 
 expiry_clock::expiry_clock(const evidence& e, const operation& op)
@@ -293,13 +354,22 @@ expiry_clock::expiry_clock(const evidence& e, const operation& op)
   }
 }
 
-bool expiry_clock::may_be_gone(const write_record& w) const {
-  if (w.expires_at == 0 || w.expires_at > std::max(latest_, latest_anywhere_))
+bool expiry_clock::may_have_passed(protocol::expiry_ms deadline, sim_time written) const {
+  if (deadline == 0 || deadline > std::max(latest_, latest_anywhere_))
     return false;
   // What a clock showed long before the value was written takes nothing from it. Nodes tell each other what has
   // expired; that may be minutes on its way.
   constexpr std::chrono::minutes on_its_way{4};
-  return w.expires_at <= latest_ || w.expires_at <= faults_.highest_wall_ms(w.at - on_its_way, until_);
+  return deadline <= latest_ || deadline <= faults_.highest_wall_ms(written - on_its_way, until_);
+}
+
+bool expiry_clock::gone_for_sure(const write_record& w) const {
+  return has_passed(w.expires_at) && all_of(w.amendments, [this](const auto& x) { return has_passed(x.expires_at); });
+}
+
+bool expiry_clock::may_be_gone(const write_record& w) const {
+  return may_have_passed(w.expires_at, w.at) ||
+         any_of(w.amendments, [this](const auto& x) { return may_have_passed(x.expires_at, x.at); });
 }
 
 // -- Owners -----------------------------------------------------------------------------------------------------------

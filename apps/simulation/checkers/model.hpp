@@ -36,22 +36,32 @@ struct write_record {
   vnode_id vnode;
   size_t dot_source = 0;
   sim_time at{};
-  bool remove = false;
+  bool remove = false; ///< The write adds no value. That includes an amendment of siblings.
   timestamp time = 0;
   protocol::expiry_ms expires_at = 0;
   std::string value;
-  protocol::write_place amends{};   ///< Of an EXPIRE: the write whose value it is. Time 0: it is none.
-  protocol::dot_clock replaces;     ///< Siblings only.
-  size_t operation = history::none; ///< The client's request; unknown of removes, which have no name.
-  bool closed = false;              ///< Lost everywhere; in the end its dot is known as a write without effect.
-  std::vector<size_t> replaced_by;  ///< Indexes of the writes that have this one in `replaces`.
+  protocol::write_place amends{};      ///< Of an EXPIRE: the write whose value it is. Time 0: it is none.
+  protocol::dot_clock replaces;        ///< Siblings only.
+  size_t operation = history::none;    ///< The client's request; unknown of removes, which have no name.
+  bool closed = false;                 ///< Lost everywhere; in the end its dot is known as a write without effect.
+  std::vector<size_t> replaced_by;     ///< Indexes of the writes that have this one in `replaces`.
+  std::vector<dot> amended_siblings{}; ///< The siblings to which this write gives its expiry.
+  struct amendment {
+    size_t index; ///< Into key_model::writes.
+    protocol::expiry_ms expires_at;
+    sim_time at;
+  };
+  std::vector<amendment> amendments{};       ///< The amendments of this sibling. A later one wins over those before it.
   std::shared_ptr<const crdt_state> delta{}; ///< In a crdt bucket, in place of the value and `replaces`.
 
   protocol::write_place place() const { return amends.time != 0 ? amends : protocol::write_place{time, id}; }
-  /// By the write that first had the value, then by its own time.
+  bool is_amendment() const { return amends.time != 0 || !amended_siblings.empty(); }
+  bool may_expire() const { return expires_at != 0 || !amendments.empty(); }
+  /// By the write that first had the value, then a removal of that value last, then by its own time.
   bool is_older(const write_record& other) const {
     auto mine = place(), theirs = other.place();
-    return std::tie(mine.time, mine.id, time, id) < std::tie(theirs.time, theirs.id, other.time, other.id);
+    return std::tie(mine.time, mine.id, remove, time, id) <
+           std::tie(theirs.time, theirs.id, other.remove, other.time, other.id);
   }
 };
 
@@ -66,6 +76,7 @@ struct key_model {
   std::vector<size_t> reads;        ///< Operations that were answered with values.
   std::vector<size_t> confirmed;    ///< Operations that were acknowledged.
   std::vector<size_t> removes;      ///< Operations that asked for one, however they ended.
+  std::vector<size_t> amending{};   ///< All GETEX and GETDEL operations.
   /// Acknowledged puts and removes: the operation, and the write it became; of two (docs/internals/eventual.md, "Later
   /// writes win") the second. Which remove it was may be uncertain: `write` is the oldest that it may have been.
   struct acknowledgement {
@@ -118,8 +129,11 @@ std::string show(const dot& d);
 class expiry_clock {
 public:
   expiry_clock(const evidence& e, const operation& op);
-  bool gone_for_sure(const write_record& w) const { return w.expires_at != 0 && w.expires_at <= earliest_; }
+  bool has_passed(protocol::expiry_ms deadline) const { return deadline != 0 && deadline <= earliest_; }
   /// By the clock of any node while the value was there: it may be gone for all, also if that clock has been set back.
+  bool may_have_passed(protocol::expiry_ms deadline, sim_time written) const;
+  /// These two allow for any amendment of a sibling. check_renewals.hpp knows which of them a read must have met.
+  bool gone_for_sure(const write_record& w) const;
   bool may_be_gone(const write_record& w) const;
 
 private:

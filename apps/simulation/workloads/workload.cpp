@@ -147,6 +147,8 @@ struct workload::impl {
       return chain(c, b.id);
     if (!lww && c.random.one_in(50))
       return short_lived_batch(c, b.id, 0);
+    if (c.random.one_in(12))
+      return sliding_session(c, {b.id, name("s", c.random.below(3))}, c.random.between(2, 6));
     auto dice = c.random.below(lww ? 6 : 9);
     switch (dice) {
     case 0:
@@ -168,7 +170,7 @@ struct workload::impl {
   }
 
   void one_register(client& c, const key_ref& where, bool lww) {
-    lww ? lww_register(c, where) : with_context(c, where);
+    lww ? lww_register(c, where) : c.random.one_in(10) ? amend(c, where) : with_context(c, where);
   }
 
   static std::string name(std::string_view prefix, uint64_t i) { return fmt::format("{}{}", prefix, i); }
@@ -192,23 +194,50 @@ struct workload::impl {
     case 4:
       return put(c, where, c.random.one_in(10), go_on(c));
     case 5:
-      if (const auto* b = find_bucket(w.cluster(), where.bucket); b != nullptr && !b->has_sessions())
-        return expire(c, where);
-      [[fallthrough]];
+      return amend(c, where);
     default:
       return send(c, request(c, kind::get, where), go_on(c));
     }
   }
 
-  /// PEXPIREAT, at a moment that no other asks for.
-  void expire(client& c, const key_ref& where) {
-    auto moment = w.time_ms(c.connection.node()) + c.random.between(200, 60'000);
+  /// GETEX, with a deadline that no other request has.
+  client_request renewal(client& c, const key_ref& where, uint64_t ttl_ms) {
+    auto moment = w.time_ms(c.connection.node()) + ttl_ms;
     while (!moments.insert(moment).second)
       ++moment;
     auto r = request(c, kind::amend, where);
     r.expires_at = moment;
-    r.value = protocol::strong::encode({{{"pexpireat", where.key, std::to_string(moment)}}, false, {}});
+    r.value = protocol::strong::encode({{{"getex", where.key, "pxat", std::to_string(moment)}}, false, {}});
+    return r;
+  }
+
+  void amend(client& c, const key_ref& where) {
+    if (!c.random.one_in(4))
+      return send(c, renewal(c, where, c.random.between(200, 60'000)), go_on(c));
+    auto r = request(c, kind::amend, where);
+    r.value = protocol::strong::encode({{{"getdel", where.key}}, false, {}});
     send(c, std::move(r), go_on(c));
+  }
+
+  /// Renews a short-lived value through changing nodes, and writes it anew if it is gone. An owner that misses the
+  /// renewals soon holds a copy that has expired.
+  void sliding_session(client& c, const key_ref& where, uint64_t steps) {
+    if (steps == 0 || stopped)
+      return loop(c);
+    auto next = [this, &c, where, steps](const client_reply*) {
+      w.after(milliseconds{c.random.between(100, 1500)}, [this, &c, where, steps] {
+        c.connection.move();
+        sliding_session(c, where, steps - 1);
+      });
+    };
+    if (c.random.one_in(4))
+      return send(c, request(c, kind::get, where), next);
+    auto ttl_ms = c.random.one_in(3) ? c.random.between(5000, 30'000) : c.random.between(1000, 3000);
+    send(c, renewal(c, where, ttl_ms), [this, &c, where, next](const client_reply* reply) {
+      if (reply == nullptr || reply->status != errc::ok || reply->written != dot{} || stopped)
+        return next(reply);
+      put(c, where, rule(where.bucket) == conflict_rule::siblings, next, c.random.between(1000, 3000));
+    });
   }
 
   client_request put_request(client& c, const key_ref& where, bool read_first, uint64_t ttl_ms = 0) const {
