@@ -35,8 +35,9 @@ void count_due_entries(replica_parts& replica) {
 bool wants_pruning(const replica_parts& replica) {
   constexpr size_t steps_min = 10;
   const auto& queue = replica.copy.deadlines();
-  const auto& counts = replica.copy.counts();
-  if (!counts || replica.copy.has_flush_mark())
+  // During a catch-up the keys are newer than the last entry of the log, whose counts say nothing about them.
+  auto counts = replica.copy.stored_counts();
+  if (!counts)
     return false;
   auto needed = std::min(counts->keys, counts->expiring + queue.of_fields) + queue.uncounted;
   return queue.prunes_from || queue.entries >= 3 * needed + steps_min * replica.step_records();

@@ -1,4 +1,5 @@
 #include "tests/protocol/modes/strong/lone_primary.hpp"
+#include "tests/protocol/modes/strong/three_replicas.hpp"
 
 #include <gtest/gtest.h>
 
@@ -58,6 +59,38 @@ TEST_F(DuePruning, EntriesFromBeforeTheStartGoWithoutFurtherWrites) {
   for (auto i = 0; i < 20; ++i)
     tick();
   EXPECT_EQ(store.due_entries(), 1U);
+}
+
+/// The first page of the catch-up has the entry that created the keys, and the keys with their later deadlines.
+TEST(DuePruningOfABackup, DoesNotJudgeKeysByTheCountsOfAnOlderEntry) {
+  constexpr size_t keys = DuePruning::slack + 100;
+  three_replicas all;
+  auto [a, b, c] = std::tuple{three_replicas::a, three_replicas::b, three_replicas::c};
+  all.down = {c};
+  all.name(a, {a, b});
+  all[c].settings().has_key = [](const std::string&) { return true; };
+  arguments create{"MSET"};
+  for (size_t i = 0; i < keys; ++i)
+    create.insert(create.end(), {std::to_string(i), "x"});
+  ASSERT_EQ(all.ask(create), "OK");
+  for (size_t i = 0; i < keys; ++i)
+    ASSERT_EQ(all.ask({"EXPIRE", std::to_string(i), "1000"}), "1");
+  all.down.clear();
+  all.holds_back = [c = c](const three_replicas::message& x) { return x.to == c; };
+  auto had_older_counts = false;
+  for (auto step = 0; step < 100 && all.wanted_in_sync().count(c) == 0; ++step) {
+    all.pass(std::chrono::seconds{1});
+    all.release();
+    const auto& copy = all[c].copy();
+    if (copy.counts() && copy.counts()->expiring == 0 && all.store_of(c).due_entries() == keys) {
+      had_older_counts = true;
+      EXPECT_FALSE(all[c].counts()) << "INFO and eviction do not use them either";
+    }
+    ASSERT_FALSE(copy.deadlines().prunes_from);
+    ASSERT_EQ(copy.deadlines().uncounted, 0U);
+  }
+  EXPECT_TRUE(had_older_counts);
+  EXPECT_EQ(all[c].counts().value().expiring, keys);
 }
 
 } // namespace
