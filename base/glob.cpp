@@ -35,6 +35,13 @@ public:
     return text.empty();
   }
 
+  bool has_open_end() {
+    auto x = part_at(0, SIZE_MAX);
+    while (x.end < pattern_.size())
+      x = part_at(x.end + 1, SIZE_MAX);
+    return x.begin > 0 && x.length == 0;
+  }
+
 private:
   static constexpr uint64_t character_units = 4;
 
@@ -129,6 +136,10 @@ private:
 bool glob_matches(std::string_view pattern, std::string_view text, work_meter& meter, bool ignore_case) {
   meter.charge(10);
   return glob_matcher{pattern, meter, ignore_case}.matches(text);
+}
+
+bool glob_has_open_end(std::string_view pattern, work_meter& meter) {
+  return glob_matcher{pattern, meter, false}.has_open_end();
 }
 
 } // namespace crema::protocol

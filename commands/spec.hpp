@@ -85,6 +85,7 @@ enum : uint64_t {
   names_patterns = 1ULL << 51,   ///< All arguments are channel patterns.
   reads_any_key = 1ULL << 52,    ///< Returns values of keys that it does not name.
   reads_by_pattern = 1ULL << 53, ///< The options BY and GET read keys that it does not name.
+  reads_prefix = 1ULL << 54,     ///< Its key is a prefix, and it returns keys and values that begin with it.
 
   // Eviction. Any other command counts as a use of its keys.
   no_touch = 1ULL << 58, ///< Does not count as a use.

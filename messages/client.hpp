@@ -74,10 +74,12 @@ struct client_request {
   bool read_first = false;
   bool precedes_write = false; ///< get: its command writes afterwards, so `write` bounds it like the read of a write.
   bool keeps_expiry = false;   ///< put with `read_first`: the value takes the expiry of the newest value that was read.
-  bool sizes_only = false;     ///< get: return the sizes of the values without their bytes.
-  bool read_only = false;      ///< run: a backup may answer with a follower read.
-  bool crosses = false;        ///< run: its keys may be in several partitions, which rules out a follower read.
-  bool is_poll = false;        ///< run: a long poll, whose latency is no sign of load.
+  /// get: `key` is a prefix, `value` a protocol::range_query, and the reply's one value a protocol::range_page.
+  bool is_range = false;
+  bool sizes_only = false; ///< get: return the sizes of the values without their bytes.
+  bool read_only = false;  ///< run: a backup may answer with a follower read.
+  bool crosses = false;    ///< run: its keys may be in several partitions, which rules out a follower read.
+  bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;
   bool ignores_limit = false; ///< In a crdt bucket: the commands restore a key, which may be beyond the size limit.

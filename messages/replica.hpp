@@ -49,6 +49,9 @@ struct replica_op {
     /// `data` has reads of several strong partitions in the lane of `partition`
     /// (protocol/modes/strong/reads/round_part.hpp). Answered with `ran`. Since version 31.
     round_read = 12,
+    /// Answer with a page of the keys that begin with `key`, or its digest. `data` is a protocol::range_query. The
+    /// fields of a session are those of a get. Since version 32.
+    range = 13,
   };
   uint64_t request = 0; ///< Chosen by the coordinator, and returned in the answer.
   kind what = kind::get;
@@ -133,6 +136,7 @@ struct replica_answer {
     /// run, probe: the request is long, or waits behind a long one, and its answer follows. Since version 26.
     progress = 7,
     piece = 8, ///< As replica_op::kind::piece.
+    page = 9,  ///< range: `data` is a protocol::replica_page, and `digest` its digest. Since version 32.
   };
   uint64_t request = 0;
   kind what = kind::refused;

@@ -123,6 +123,11 @@ bool op_layout(Io& io, Op& x) {
   case kind::round_read:
     io(data);
     return io.since(first_with_read_rounds);
+  case kind::range:
+    io(data);
+    if (sends_contexts && io.flag(0x20, has_context))
+      io(context, past, sole_source, time);
+    return io.since(first_with_ranges);
   }
   return false;
 }
@@ -167,6 +172,11 @@ bool answer_layout(Io& io, Answer& x) {
       io(data);
     }
     return what != kind::outline || io.since(first_with_outline);
+  case kind::page:
+    if (io.flag(0x10, sole_source))
+      io(as_u64(*sole_source));
+    io(as_u64(digest), data);
+    return io.since(first_with_ranges);
   case kind::refused:
     if (io.since(first_with_awaited_replies))
       io.flag(0x10, not_run);

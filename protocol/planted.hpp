@@ -230,6 +230,10 @@ namespace crema::protocol {
   BUG(cold_write_forgotten) \
   BUG(large_batch_forgotten) \
   BUG(cold_read_dropped) \
+  BUG(range_omits_tombstones) \
+  BUG(range_passes_short_page) \
+  BUG(range_ignores_session) \
+  BUG(range_ignores_prepared) \
   BUG(slow_counts_as_present) \
   BUG(renamed_tree_stays)
 // clang-format on

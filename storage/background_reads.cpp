@@ -5,17 +5,32 @@
 
 namespace crema::storage {
 
+namespace {
+
+/// A visitor that ends a preload after `count` objects, or after some megabytes.
+database_reader::visitor passing_over(size_t count) {
+  return [count, bytes = size_t{0}](std::string_view /*key*/, std::string_view object) mutable {
+    constexpr size_t bytes_max = size_t{4} << 20;
+    return --count > 0 && (bytes += object.size()) < bytes_max;
+  };
+}
+
+} // namespace
+
 /// The blocks enter RocksDB's cache, because not every file system can read its own cache without waiting.
 std::shared_future<void> background_reads::preload(vnode_id vnode, const std::string& key, size_t count) {
   return load([this, vnode, key, count]() mutable {
-    constexpr size_t bytes_max = size_t{4} << 20;
-    size_t bytes = 0;
     reader_.get({}, vnode, key);
-    auto wants_more = [&](auto, auto object) { return --count > 0 && (bytes += object.size()) < bytes_max; };
     rocksdb::ReadOptions bounded;
     bounded.max_skippable_internal_keys = gap_entries;
     if (--count > 0) // The read that follows reports any error.
-      static_cast<void>(reader_.scan(bounded, vnode, key, wants_more).ok());
+      static_cast<void>(reader_.scan(bounded, vnode, key, passing_over(count)).ok());
+  });
+}
+
+std::shared_future<void> background_reads::preload_span(vnode_id vnode, const key_span& keys, size_t count) {
+  return load([this, vnode, keys, count] { // The read that follows reports any error.
+    static_cast<void>(reader_.scan_span(vnode, keys, passing_over(count)).ok());
   });
 }
 

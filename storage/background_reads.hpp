@@ -16,6 +16,7 @@ public:
   explicit background_reads(const database_reader& reader) : reader_(reader) {}
 
   std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count);
+  std::shared_future<void> preload_span(vnode_id vnode, const key_span& keys, size_t count);
   store::peek_result peek(vnode_id vnode, std::string_view key);
   size_t waiting_preloads() const { return loaders_.waiting(); }
   std::vector<store::read_result> get_many(const std::vector<store::key_ref>& keys);

@@ -15,9 +15,11 @@ namespace crema::storage {
 class checked_iterator {
 public:
   /// @param end the exclusive upper bound, if there is one.
+  /// @param begin the inclusive lower bound, for an iterator that goes backwards.
   checked_iterator(database& db, column_family which, rocksdb::ReadOptions options,
-                   const std::optional<std::string>& end)
-      : health_(*db.health), end_(end.value_or("")), bound_(end_) {
+                   const std::optional<std::string>& end, std::string begin = {})
+      : health_(*db.health), begin_(std::move(begin)), end_(end.value_or("")), lower_bound_(begin_), bound_(end_) {
+    options.iterate_lower_bound = !begin_.empty() ? &lower_bound_ : nullptr;
     options.iterate_upper_bound = end ? &bound_ : nullptr;
     read_watch watch{fault_, read_watch::call::new_iterator};
     it_.reset(db.db->NewIterator(options, db.families[which]));
@@ -30,6 +32,13 @@ public:
   }
   void next() {
     step([&] { it_->Next(); });
+  }
+  /// Goes to the last key before the upper bound. @pre There is such a bound.
+  void seek_last() {
+    step([&] { it_->SeekForPrev(bound_); });
+  }
+  void previous() {
+    step([&] { it_->Prev(); });
   }
   bool valid() const { return valid_; }
   std::string_view key() const { return it_->key().ToStringView(); }
@@ -54,8 +63,8 @@ private:
   }
 
   database_health& health_;
-  std::string end_;
-  rocksdb::Slice bound_; ///< RocksDB points to it.
+  std::string begin_, end_;
+  rocksdb::Slice lower_bound_, bound_; ///< RocksDB points to them.
   std::unique_ptr<rocksdb::Iterator> it_;
   rocksdb::Status fault_;
   bool valid_ = false;

@@ -58,21 +58,58 @@ rocksdb::Status database_reader::walk(const rocksdb::ReadOptions& options, colum
     *series = std::make_shared<checked_iterator>(database_, which, options, end);
   auto& it = series != nullptr ? *static_cast<checked_iterator*>(series->get()) : *alone;
   it.seek(begin);
-  for (std::string stop, value;; it.seek(stop + '\0')) {
+  for (std::string stop;; it.seek(stop + '\0')) {
     for (; it.valid(); it.next())
       if (!visit(it.key(), it.value()))
         return {};
-    if (options.max_skippable_internal_keys == 0 || !it.outcome().IsIncomplete())
-      return it.outcome();
-    // The key at which the iterator has given up can be alive, under versions that are newer than the snapshot.
-    auto s = it.stopped_at(stop);
-    if (s.ok())
-      s = read(options, which, stop, value);
-    if (!s.ok() && !s.IsNotFound())
-      return s;
-    if (!visit(std::string_view{stop}, s.ok() ? std::string_view{value} : std::string_view{}))
-      return {};
+    if (auto ended = visit_stop(options, which, it, stop, visit))
+      return *ended;
   }
+}
+
+/// After a gap it takes a new iterator, whose upper bound excludes all versions of the key at which the last one
+/// stopped.
+template <class Visit>
+rocksdb::Status database_reader::walk_backwards(const rocksdb::ReadOptions& options, const std::string& begin,
+                                                std::string end, const Visit& visit) const {
+  while (begin < end) {
+    checked_iterator it{database_, cf_data, options, end, begin};
+    for (it.seek_last(); it.valid(); it.previous())
+      if (!visit(it.key(), it.value()))
+        return {};
+    if (auto ended = visit_stop(options, cf_data, it, end, visit))
+      return *ended;
+  }
+  return {};
+}
+
+/// The key can be alive, under versions that are newer than the snapshot.
+template <class Visit>
+std::optional<rocksdb::Status> database_reader::visit_stop(const rocksdb::ReadOptions& options, column_family which,
+                                                           checked_iterator& it, std::string& stop,
+                                                           const Visit& visit) const {
+  if (options.max_skippable_internal_keys == 0 || !it.outcome().IsIncomplete())
+    return it.outcome();
+  std::string value;
+  auto s = it.stopped_at(stop);
+  if (s.ok())
+    s = read(options, which, stop, value);
+  if (!s.ok() && !s.IsNotFound())
+    return s;
+  auto goes_on = visit(std::string_view{stop}, s.ok() ? std::string_view{value} : std::string_view{});
+  return goes_on ? std::nullopt : std::optional{rocksdb::Status{}};
+}
+
+status database_reader::scan_span(vnode_id vnode, const key_span& keys, const visitor& visit) const {
+  if (keys.empty())
+    return {};
+  count_nothing();
+  rocksdb::ReadOptions options;
+  options.max_skippable_internal_keys = gap_entries;
+  auto begin = data_key(vnode, keys.low), end = data_key(vnode, keys.high);
+  auto visit_key = [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); };
+  return outcome(vnode, keys.reverse ? walk_backwards(options, begin, end, visit_key)
+                                     : walk(options, cf_data, begin, end, visit_key));
 }
 
 status database_reader::scan(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view after,

@@ -37,6 +37,8 @@ public:
   /// As store::scan. It also visits gaps if `how` limits the skipped keys.
   status scan(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view after, const visitor& visit,
               scan_series* series = nullptr) const;
+  /// As store::scan_span.
+  status scan_span(vnode_id vnode, const key_span& keys, const visitor& visit) const;
   /// Visits begin <= key < end within one snapshot. With `as_of` it also visits gaps.
   status scan_range(column_family which, const std::string& begin, const std::optional<std::string>& end,
                     vnode_id vnode, const visitor& visit, const rocksdb::Snapshot* as_of = nullptr) const;
@@ -51,6 +53,13 @@ private:
   template <class Visit>
   rocksdb::Status walk(const rocksdb::ReadOptions& options, column_family which, const std::string& begin,
                        const std::optional<std::string>& end, const Visit& visit, scan_series* series = nullptr) const;
+  template <class Visit>
+  rocksdb::Status walk_backwards(const rocksdb::ReadOptions& options, const std::string& begin, std::string end,
+                                 const Visit& visit) const;
+  /// Visits the key at which an iterator has given up, and leaves it in `stop`. @returns nothing if the walk goes on.
+  template <class Visit>
+  std::optional<rocksdb::Status> visit_stop(const rocksdb::ReadOptions& options, column_family which,
+                                            checked_iterator& it, std::string& stop, const Visit& visit) const;
 
   database& database_;
 };

@@ -130,6 +130,18 @@ public:
     return at_once.gave_up() ? std::nullopt : std::optional{std::move(scanned)};
   }
 
+  std::optional<status> scan_span(vnode_id vnode, const key_span& keys, bool may_wait,
+                                  const span_visitor& visit) const override {
+    if (may_wait)
+      return reader_.scan_span(vnode, keys, visit);
+    read_scope at_once{false};
+    auto scanned = reader_.scan_span(vnode, keys, visit);
+    return at_once.gave_up() ? std::nullopt : std::optional{std::move(scanned)};
+  }
+  std::shared_future<void> preload_span(vnode_id vnode, const key_span& keys, size_t count) override {
+    return loads_.preload_span(vnode, keys, count);
+  }
+
   std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const override {
     return std::make_unique<vnode_snapshot>(*this, vnode);
   }

@@ -50,6 +50,14 @@ store::scan_with_gaps(vnode_id vnode, std::string_view after, scan_options /*how
   });
 }
 
+std::optional<status> store::scan_span(vnode_id vnode, const key_span& keys, bool /*may_wait*/,
+                                       const span_visitor& visit) const {
+  std::optional<status> scanned;
+  visit_span(
+      keys, [&](const span_visitor& offer) { scanned = scan_with_gaps(vnode, {}, {}, offer); }, visit);
+  return scanned;
+}
+
 std::unique_ptr<snapshot> store::take_snapshot(vnode_id vnode) const {
   auto copy = std::make_unique<copied_snapshot>();
   copy->copied = scan(vnode, {}, [&copy](std::string_view key, std::string_view object) {

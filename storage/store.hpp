@@ -6,6 +6,7 @@
 // is made beside the data in use, is a vnode like any other (docs/internals/formats.md, "Keys").
 #pragma once
 
+#include "base/key_span.hpp"
 #include "base/listed_range.hpp"
 #include "base/result.hpp"
 #include "base/types.hpp"
@@ -147,6 +148,14 @@ public:
   virtual std::optional<status>
   scan_with_gaps(vnode_id vnode, std::string_view after, scan_options how,
                  const std::function<bool(std::string_view, std::string_view)>& visit) const;
+
+  /// Like scan_with_gaps(), but visits only the span, in its direction. It caches the blocks that it reads.
+  virtual std::optional<status> scan_span(vnode_id vnode, const key_span& keys, bool may_wait,
+                                          const span_visitor& visit) const;
+  /// Like preload(), for the first `count` objects of the span.
+  virtual std::shared_future<void> preload_span(vnode_id vnode, const key_span& keys, size_t count) {
+    return preload(vnode, keys.low, count);
+  }
 
   /// By default a copy in memory.
   virtual std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const;

@@ -28,6 +28,8 @@ const char* word_for(replica_answer::kind what) {
     return "refused";
   case replica_answer::kind::outline:
     return "outline";
+  case replica_answer::kind::page:
+    return "page";
   case replica_answer::kind::ran:
     return "ran";
   case replica_answer::kind::progress:

@@ -22,6 +22,8 @@ const char* name_of(replica_op::kind what) {
     return "digest";
   case replica_op::kind::outline:
     return "outline";
+  case replica_op::kind::range:
+    return "range";
   case replica_op::kind::run:
     return "run";
   case replica_op::kind::everywhere:
@@ -143,6 +145,9 @@ void exchange_log::answered(const std::string& node, const replica_answer& a, pr
   case kind::digest:
     out.emplace_back("answer", "digest");
     out.emplace_back("digest", fmt::format("{:016x}", a.digest));
+    break;
+  case kind::page:
+    out.emplace_back("answer", "page");
     break;
   case kind::ran:
     out.emplace_back("answer", "ran");

@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
 namespace crema {
 
@@ -31,12 +30,14 @@ replica_answer::kind answer_of(replica_op::kind read) {
 
 void read_queue::answer_nothing(size_t source, const replica_op& op, const protocol::vnode& empty,
                                 const answer_fn& answer) {
+  ++reads_done_;
+  if (op.what == replica_op::kind::range)
+    return answer(source, empty_page(op, empty.rule()));
   replica_answer a;
   a.request = op.request;
   a.what = answer_of(op.what);
   if (op.what != replica_op::kind::digest)
     a.data = empty.expanded({}, nullptr, convergent_.uses_periods()).value_or("");
-  ++reads_done_;
   answer(source, std::move(a));
 }
 
@@ -45,13 +46,16 @@ bool read_queue::answer_warm_reads(const answer_fn& answer) {
   answer_all(&kept, answer);
   reads_done_ -= kept.size();
   if (!planted(bug::cold_read_dropped))
-    std::move(kept.begin(), kept.end(), std::back_inserter(reads_));
-  return reads_.empty();
+    for (auto& x : kept)
+      add(std::move(x));
+  return empty();
 }
 
 void read_queue::answer_all(std::vector<read>* kept, const answer_fn& answer) {
-  if (!commit_.healthy()) // Clocks know of writes that the store lacks. The node stops at the next flush.
+  if (!commit_.healthy()) { // Clocks know of writes that the store lacks. The node stops at the next flush.
+    ranges_.clear();
     return reads_.clear();
+  }
   pacing uninterrupted{nullptr};
   reads_done_ += reads_.size();
   // A read waits for the flush before its own as well. If each may take a third of its time, it is answered or refused
@@ -61,6 +65,8 @@ void read_queue::answer_all(std::vector<read>* kept, const answer_fn& answer) {
     answer_some(from, std::min(from + reads_at_once(), reads_.size()), from > 0 && env_->own_time() > until, kept,
                 answer);
   reads_.clear();
+  if (!ranges_.empty())
+    answer_ranges(kept, answer);
 }
 
 /// Not while the clock has writes that reads do not see yet.
@@ -153,6 +159,21 @@ void read_queue::queue_large(read r, const answer_fn& answer) {
 }
 
 bool read_queue::read_large(const read& r, bool may_write, const answer_fn& answer) {
+  if (r.what == replica_op::kind::range)
+    return read_range(r, true, may_write ? row_access::write : row_access::read, answer) == range_outcome::answered;
+  auto selected = select_large(r, r.key, r.selection, may_write, answer);
+  if (selected)
+    answer(r.source, *selected ? answer_to(r, **selected, {}, true) : answer_to(r, {}, {selected->error().text}, true));
+  return selected.has_value();
+}
+
+result<void> read_queue::write_batch_first(const answer_fn& answer) {
+  return commit_.batch().operations() > 0 ? commit_.write_first(answer) : result<void>{};
+}
+
+std::optional<result<std::string>> read_queue::select_large(const read& r, std::string_view name,
+                                                            std::string_view selection, bool may_write,
+                                                            const answer_fn& answer) {
   std::optional<std::string> selected;
   auto needs_recount = false;
   auto select = [&](protocol::convergent::stored_key& key) {
@@ -160,28 +181,51 @@ bool read_queue::read_large(const read& r, bool may_write, const answer_fn& answ
     if (needs_recount && !may_write)
       return;
     if (noting_sink sink{commit_.batch(), *r.at}; needs_recount) {
-      r.at->node.adopt_convergent(r.key, key.whole(), key, sink);
+      r.at->node.adopt_convergent(name, key.whole(), key, sink);
       commit_.write_now(answer);
     }
-    selected = key.excerpt(r.selection, key.where().now_ms << 20 ^ r.request);
+    selected = key.excerpt(selection, key.where().now_ms << 20 ^ r.request);
   };
-  auto done = commit_.batch().operations() > 0 ? commit_.write_first(answer) : result<void>{};
+  auto done = write_batch_first(answer);
   if (done)
-    done = convergent_.open(*r.at, r.key, answer, select);
+    done = convergent_.open(*r.at, name, answer, select);
   if (needs_recount && !may_write)
-    return false;
-  storage::status what{!done ? done.error().text : !selected ? "the selection or a stored object does not decode" : ""};
-  answer(r.source, answer_to(r, std::move(selected).value_or(""), what, true));
-  return true;
+    return std::nullopt;
+  if (!done || !selected)
+    return fail(errc::storage_failure, !done ? done.error().text : "the selection or a stored object does not decode");
+  return std::move(*selected);
+}
+
+protocol::dot_clock read_queue::readable_clock(const held_vnode& at) const {
+  auto readable = at.node.clock();
+  if (const auto* unwritten = commit_.unwritten(at.node.id()))
+    readable.subtract(*unwritten);
+  return readable;
+}
+
+replica_answer read_queue::refuse_as_unreadable(const read& r, const std::string& why) const {
+  replica_answer a;
+  a.request = r.request;
+  a.status = errc::storage_failure;
+  a.data = fmt::format("{}: {}", env_->name, why);
+  env_->log->error("read failed in bucket {} partition {}: {}; the other owners still answer", r.at->id.bucket,
+                   r.at->id.partition, a.data);
+  return a;
+}
+
+replica_answer read_queue::refuse_as_recovering(const read& r) const {
+  replica_answer a;
+  a.request = r.request;
+  a.status = errc::incomplete;
+  a.data = env_->name + " may have lost writes in a crash of its machine";
+  return a;
 }
 
 bool read_queue::lacks_summarized(const read& r, std::string_view stored) const {
   auto excerpt = protocol::past::decode(r.excerpt);
   if (!excerpt || excerpt->summaries().empty())
     return false;
-  auto readable = r.at->node.clock();
-  if (const auto* unwritten = commit_.unwritten(r.at->node.id()))
-    readable.subtract(*unwritten);
+  auto readable = readable_clock(*r.at);
   // The writes behind the summary of a self-contained value reached this disk before that value.
   auto is_untouched =
       r.at->recovers() && !r.at->had_doubts && is_untouched_by_crash(*r.at, vnodes_.self(), r.sole_source);
@@ -229,11 +273,8 @@ replica_answer read_queue::answer_to(const read& r, std::string_view stored, con
   replica_answer a;
   a.request = r.request;
   if (r.at->recovers()) {
-    if (may_have_lost(r, stored)) {
-      a.status = errc::incomplete;
-      a.data = env_->name + " may have lost writes in a crash of its machine";
-      return a;
-    }
+    if (may_have_lost(r, stored))
+      return refuse_as_recovering(r);
     a.sole_source = is_self_contained(*r.at, stored) ? vnodes_.self() : 0;
   }
   auto is_readable = what.ok();
@@ -247,13 +288,8 @@ replica_answer read_queue::answer_to(const read& r, std::string_view stored, con
       stored = *selected;
   }
   auto digest = is_readable ? r.at->node.digest(stored) : std::nullopt;
-  if (!digest) {
-    a.status = errc::storage_failure;
-    a.data = fmt::format("{}: {}", env_->name, what.ok() ? "a stored object does not decode" : what.error);
-    env_->log->error("read failed in bucket {} partition {}: {}; the other owners still answer", r.at->id.bucket,
-                     r.at->id.partition, a.data);
-    return a;
-  }
+  if (!digest)
+    return refuse_as_unreadable(r, what.ok() ? "a stored object does not decode" : what.error);
   a.what = answer_of(r.what);
   a.digest = *digest;
   a.fresh = r.seen && !protocol::is_covered(stored, r.at->everywhere);

@@ -15,11 +15,11 @@ public:
     uint64_t request;
     held_vnode* at;
     std::string key;
-    replica_op::kind what;                   // get, digest or outline.
+    replica_op::kind what;                   // get, digest, outline or range.
     std::optional<protocol::dot_clock> seen; // By the session that asks.
     std::string excerpt;                     // replica_op::past
     bool by_clock;
-    std::string selection;      // The wanted part of a convergent object. Empty: all of it.
+    std::string selection;      // The wanted part of a convergent object (empty: all of it), or a range_query.
     replica_id sole_source = 0; // As in replica_op,
     timestamp latest = 0;       // and its time.
   };
@@ -27,8 +27,8 @@ public:
   read_queue(env_ptr env, group_commit& commit, vnode_table& vnodes, convergent_keys& convergent)
       : env_(std::move(env)), commit_(commit), vnodes_(vnodes), convergent_(convergent) {}
 
-  void add(read x) { reads_.push_back(std::move(x)); }
-  bool empty() const { return reads_.empty(); }
+  void add(read x) { (x.what == replica_op::kind::range ? ranges_ : reads_).push_back(std::move(x)); }
+  bool empty() const { return reads_.empty() && ranges_.empty(); }
   void answer_reads(const answer_fn& answer) { answer_all(nullptr, answer); }
   /// Keeps the reads that would have to wait for the disk. @returns true if there are none.
   bool answer_warm_reads(const answer_fn& answer);
@@ -52,15 +52,30 @@ private:
   void queue_large(read r, const answer_fn& answer);
   /// @param may_write it runs as a job. @returns false if it has to.
   bool read_large(const read& r, bool may_write, const answer_fn& answer);
+  /// The excerpt of a large key. @returns nothing if it would have to write.
+  std::optional<result<std::string>> select_large(const read& r, std::string_view key, std::string_view selection,
+                                                  bool may_write, const answer_fn& answer);
+  result<void> write_batch_first(const answer_fn& answer);
+  /// The writes that reads can see.
+  protocol::dot_clock readable_clock(const held_vnode& at) const;
+  replica_answer refuse_as_unreadable(const read& r, const std::string& why) const;
+  replica_answer refuse_as_recovering(const read& r) const;
   std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;
   bool lacks_summarized(const read& r, std::string_view stored) const;
   bool may_have_lost(const read& r, std::string_view stored) const;
+
+  // read_queue_ranges.cpp
+  enum class row_access : uint8_t { none, read, write }; ///< What a range read may do with the rows of large keys.
+  enum class range_outcome : uint8_t { answered, needs_disk, needs_rows };
+  replica_answer empty_page(const replica_op& op, conflict_rule rule) const;
+  void answer_ranges(std::vector<read>* kept, const answer_fn& answer);
+  range_outcome read_range(const read& r, bool may_wait, row_access rows, const answer_fn& answer);
 
   env_ptr env_;
   group_commit& commit_;
   vnode_table& vnodes_;
   convergent_keys& convergent_;
-  std::vector<read> reads_;
+  std::vector<read> reads_, ranges_;
   bool fresh_read_ = false;
   uint64_t reads_done_ = 0, vouched_ = 0;
 };

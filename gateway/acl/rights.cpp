@@ -72,6 +72,15 @@ bool is_allowed(const selector& x, std::string_view key, bool reads, bool writes
   });
 }
 
+/// One pattern has to cover all keys with the prefix, so neither a page nor its cursor can show another key.
+bool may_read_prefix(const selector& x, std::string_view prefix) {
+  return std::any_of(x.keys.begin(), x.keys.end(), [prefix](const key_pattern& pattern) {
+    auto is_open = false;
+    auto look_at_end = [&](work_meter& meter) { is_open = protocol::glob_has_open_end(pattern.text, meter); };
+    return pattern.reads && fits_rule(pattern.text, prefix) && within_work_limit(look_at_end) && is_open;
+  });
+}
+
 /// @returns the first channel that is not allowed; nothing: all are.
 std::optional<std::string> denied_channel(const selector& x, const command& spec, const arguments& args) {
   auto by_pattern = spec.has(flag::names_patterns); // Then it must be one of the user's own.
@@ -97,6 +106,8 @@ verdict judge(const selector& x, const command& spec, const arguments& args, buc
       spec.has(flag::reads_any_key) || (spec.has(flag::reads_by_pattern) && commands::sorts_by_pattern(args));
   if (reads_any && std::none_of(x.keys.begin(), x.keys.end(), reads_all))
     return {denial::key, "*"};
+  if (spec.has(flag::reads_prefix) && !may_read_prefix(x, args[1]))
+    return {denial::key, std::string{args[1]} + "*"};
   spec.for_each_key(args, [&](size_t i, unsigned declared) {
     using namespace commands::key_use;
     auto use = commands::actual_use(declared, args);

@@ -76,7 +76,10 @@ bool dispatcher::shed() {
 
 bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   waits_for_node_ = doubts_users();
-  if (waits_for_node_ || pipeline_.wait_for_barrier())
+  // A range read is a barrier, because it locks no keys. It need not wait for other range reads, except in a session.
+  auto follows_range = spec.has(flag::reads_prefix) && !pipeline_.empty() && !client_.via().has_sessions() &&
+                       pipeline_.at(pipeline_.first() + pipeline_.size() - 1).spec == &spec;
+  if (waits_for_node_ || (!follows_range && pipeline_.wait_for_barrier()))
     return true;
   if (!spec.accepts(args.size()))
     return false;
@@ -89,7 +92,7 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   // A node that has just started does not know yet which of its peers would answer.
   const auto& via = client_.via();
   waits_for_node_ = spec.is_about_data() && via.serves(spec) && !client_.env.ready();
-  if (waits_for_node_ || pipeline_.empty())
+  if (waits_for_node_ || pipeline_.empty() || follows_range)
     return waits_for_node_;
   if (!client_.env.busy.empty() && !busy_text_for(spec).empty()) // The busy script may be the client's own.
     return pipeline_.wait_for_all();

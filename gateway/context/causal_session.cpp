@@ -57,7 +57,8 @@ void causal_session::prepare(client_request& request, place at, uint32_t partiti
   read x;
   x.at = at;
   x.where = {request.bucket, protocol::partition_of(request.key, partitions)};
-  request.seen.of_key = past.excerpt(x.where, request.key).encode();
+  request.seen.of_key =
+      (request.is_range ? past.excerpt_of_prefix(x.where, request.key) : past.excerpt(x.where, request.key)).encode();
   if (request.what != client_request::kind::get || alone)
     return;
   x.wanted = past.of_key(x.where, request.key);

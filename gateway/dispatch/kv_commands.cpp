@@ -6,6 +6,7 @@
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/quorum_route.hpp"
+#include "gateway/dispatch/range_command.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/data/context.hpp"
@@ -324,6 +325,9 @@ void add_kv_commands(command_table& table) {
      "Get the context and all siblings [TTL] [TIMES] [R n] [PR n] [REPAIR foreground|background]"},
     {"kv.put", -3, write | quorum_only | explainable, key(1, modify), run_kv_put, "0.1.0",
      "Put a value [CONTEXT c] [W n] [PW n] [R n] [PR n] [PX ms|PXAT ms]"},
+    {"kv.range", -2, readonly | barrier | reads_prefix, key(1, read_value), run_kv_range, "0.6.0",
+     "Get the keys and values with a prefix that has a hash tag, in order [FROM|AFTER key] [TO|BEFORE key] [REV] "
+     "[LIMIT n] [CURSOR c] [SIBLINGS] [R n] [PR n]"},
     {"kv.readfrom", -1, readonly | quorum_only | fast, {}, run_kv_readfrom, "0.6.0",
      "Make later reads ask exactly these owners, or a quorum again: [node ...]"},
     {"kv.scan", -2, readonly | quorum_only | barrier, {}, scan_all_owners, "0.6.0",

@@ -25,9 +25,10 @@ void primary_line::send_ready(requester& requests) {
   while (first != waiting_.end() && may_leave(*first)) {
     auto bytes = first->bytes();
     auto joins = [&](const batched_command& x) {
+      auto has_one_slot = x.within == batched_command::scope::slot || x.within == batched_command::scope::ordered_slot;
       return x.batch_size_max == first->batch_size_max && x.bucket == first->bucket &&
-             (x.within != batched_command::scope::slot || protocol::slot_of(x.key) == protocol::slot_of(first->key)) &&
-             may_leave(x) && (bytes += x.bytes()) <= batch_bytes_max;
+             (!has_one_slot || protocol::slot_of(x.key) == protocol::slot_of(first->key)) && may_leave(x) &&
+             (bytes += x.bytes()) <= batch_bytes_max;
     };
     auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, first->batch_size_max), joins);
     send(first, end, requests);

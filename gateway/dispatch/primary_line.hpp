@@ -19,9 +19,10 @@ class requester;
 struct batched_command {
   /// The commands that can share a batch, and that keep their order.
   enum class scope : uint8_t {
-    slot,      ///< A batch has one slot, and order holds per key.
-    partition, ///< The whole bucket, which has one partition.
-    bucket,    ///< The whole bucket, across its partitions.
+    slot,         ///< A batch has one slot, and order holds per key.
+    ordered_slot, ///< A batch has one slot, and order holds across slots.
+    partition,    ///< The whole bucket, which has one partition.
+    bucket,       ///< The whole bucket, across its partitions.
   };
 
   uint64_t sequence = 0;

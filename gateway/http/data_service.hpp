@@ -27,6 +27,8 @@ public:
   void many_keys(const exchange_ptr& to, const acl::user_ptr& who);
   /// GET /buckets/{bucket}/keys
   void list_keys(const exchange_ptr& to, const acl::user_ptr& who);
+  /// GET /buckets/{bucket}/range
+  void read_range(const exchange_ptr& to, const acl::user_ptr& who);
 
 private:
   /// What the client has seen in causal buckets, by the header that it sends.

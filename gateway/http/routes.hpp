@@ -23,6 +23,7 @@ enum class page : uint8_t {
   metrics,
   openapi,
   buckets,
+  range,
   keys,
   key
 };

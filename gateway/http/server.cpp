@@ -111,6 +111,8 @@ struct server::implementation {
       return to->answer(make_response(asked, status::ok, "application/json", std::string(openapi_text)));
     case page::buckets:
       return data.tell_buckets(to, *who);
+    case page::range:
+      return data.read_range(to, who);
     case page::keys:
       return asked.method() == beast_http::verb::post ? data.many_keys(to, who) : data.list_keys(to, who);
     case page::key:

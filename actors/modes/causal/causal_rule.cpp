@@ -88,7 +88,7 @@ public:
       behind_.erase(from);
     }
     for (auto stale : behind_)
-      if (has_it_ && repaired_.insert(stale).second)
+      if (has_it_ && !request().is_range && repaired_.insert(stale).second)
         ask_for_repair(stale, *has_it_);
   }
 
@@ -100,6 +100,8 @@ public:
     if (has_summaries) // A summary names no keys, so the session has to check its other reads again.
       mark_.moment = operation_context::new_moment();
   }
+
+  void on_page(timestamp latest, const std::string& past) override { past_.on_page(latest, past); }
 
   /// If owners were behind, the read is repeated after a pause: one of them may catch up, or another may return. A
   /// plain write then replaces what its session has seen of the key, and no longer needs to read it.
@@ -343,8 +345,9 @@ private:
     if (auto missing = op_.replicas.missing_nodes(std::move(others)); !missing.empty())
       who.push_back(std::move(missing));
     auto seen = past_.wanted().of_partition(op_.vnode());
-    return fmt::format("waited {} ms for what this session has seen of the key ({}){}{}",
+    return fmt::format("waited {} ms for what this session has seen of the {} ({}){}{}",
                        context().env->config.read_timeout.count(),
+                       request().is_range ? "range, or what its values depend on" : "key",
                        seen.empty() ? "writes that absent members lack" : in_words(seen), who.empty() ? "" : ": ",
                        fmt::join(who, ", "));
   }

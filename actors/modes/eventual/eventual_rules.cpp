@@ -46,6 +46,7 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   case replica_op::kind::get:
   case replica_op::kind::digest:
   case replica_op::kind::outline:
+  case replica_op::kind::range:
     return context_.read(source, op, at, answer);
   case replica_op::kind::run:
   case replica_op::kind::everywhere:

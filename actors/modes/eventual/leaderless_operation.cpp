@@ -41,6 +41,8 @@ leaderless_operation::leaderless_operation(operation_context& context, request_s
 }
 
 leaderless_operation::any_rule leaderless_operation::choose_rule(const operation_part& part) const {
+  if (request.is_range)
+    return make_range_rule(part);
   if (bucket->is_convergent())
     return make_convergent_rule(part);
   if (request.what == client_request::kind::amend)
@@ -128,6 +130,8 @@ void leaderless_operation::finish(client_reply r) {
 void leaderless_operation::on_answer(node_id from, replica_answer answer) {
   if (session_->takes_answer(answer) || (answer.what == replica_answer::kind::progress && rule().on_progress()))
     return;
+  if (!writing_)
+    rule().before_read_answer(from, answer);
   replicas.note_answer(from, answer);
   if (answer.what == replica_answer::kind::refused && answer.status == errc::stale_epoch && !answered) {
     if (!writing_ || !write.replaces_stale_dot_source(from))

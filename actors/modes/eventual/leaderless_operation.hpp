@@ -3,6 +3,7 @@
 //
 //   plain_rule, get     reading ──▶ reply
 //     put, remove       [reading, if read_first or as a probe ──▶] writing ──▶ reply
+//   range_rule          reading pages ──▶ reply
 //   amend_rule          reading ──▶ writing, if the command changes something ──▶ reply
 //                                     └── once more, if the value has been replaced meanwhile
 //   convergent_rule     reading ──▶ writing, if the request has an intent ──▶ reply

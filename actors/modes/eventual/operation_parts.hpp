@@ -35,6 +35,8 @@ public:
   virtual void prepare_read(replica_op& /*op*/) const {}
   /// True if the owners are asked for objects in place of digests.
   virtual bool needs_each_object() const { return false; }
+  /// May turn the answer into a refusal.
+  virtual void before_read_answer(node_id /*from*/, replica_answer& /*answer*/) {}
   /// Receives the result of the read quorum.
   virtual result<next_step> after_read(const std::string& object) = 0;
   /// @returns nothing if the read quorum is to handle the end of this repair.
@@ -67,6 +69,7 @@ public:
 };
 
 std::unique_ptr<value_rule> make_amend_rule(const operation_part& part);
+std::unique_ptr<value_rule> make_range_rule(const operation_part& part);
 std::unique_ptr<value_rule> make_convergent_rule(const operation_part& part);
 
 /// Adds the guarantees of a client's session (actors/modes/causal). This base adds none. A function named takes_...
@@ -89,6 +92,8 @@ public:
   virtual void before_loss(node_id /*node*/) {}
   /// Receives the object that the value rule has accepted as the result of the read.
   virtual void on_object(const std::string& /*object*/) {}
+  /// The same for a range read: the newest timestamp in its page, and the encoded past of what that shows.
+  virtual void on_page(timestamp /*latest*/, const std::string& /*past*/) {}
   /// Called after an answer to the write, a lost node or a new ring.
   virtual void after_quorum_event() {}
   virtual void after_reminder() {}

@@ -119,6 +119,8 @@ void read_phase::on_answer(node_id from, replica_answer& answer) {
     if (witnesses_)
       witnesses_->on_object(answer.clock, answer.digest);
     get_->object_received(from, std::move(answer.data), *this);
+  } else if (answer.what == kind::page) {
+    get_->page_received(from, answer.digest, *this);
   } else if (answer.what == kind::digest && answer.clock != 0) {
     if (witnesses_)
       witnesses_->on_clock(from, answer.clock);

@@ -110,6 +110,21 @@ void strong_store::scan(const std::string& after,
   scan_keys(after, nullptr, visit);
 }
 
+/// A scan that has got past some keys loads more than those, because hidden keys may follow.
+void strong_store::scan_span(const key_span& keys, size_t expected_keys, const span_visitor& visit) {
+  size_t visited = 0;
+  auto count_and_visit = [&](std::string_view key, std::string_view object) {
+    ++visited;
+    return visit(key, object);
+  };
+  auto may_wait = std::exchange(next_read_, {}).choice != if_cold::give_up;
+  if (auto scanned = context_.store().scan_span(id_, keys, may_wait, std::ref(count_and_visit)))
+    return check(*scanned);
+  storage::pending_loads loads;
+  loads.add(context_.store().preload_span(id_, keys, expected_keys + 2 * visited + 1));
+  throw not_loaded{std::move(loads)};
+}
+
 bool strong_store::scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) {
   return try_scan({}, {false}, visit);
 }

@@ -33,6 +33,7 @@ public:
   std::optional<std::string> read_if_loaded(const std::string& name) override;
   void scan(const std::string& after,
             const std::function<bool(std::string_view key, std::string_view object)>& visit) override;
+  void scan_span(const key_span& keys, size_t expected_keys, const span_visitor& visit) override;
   bool scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) override;
   void probe(const std::string& after, scan_series& series,
              const std::function<bool(std::string_view, std::string_view)>& visit) override;

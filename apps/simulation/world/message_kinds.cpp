@@ -41,6 +41,7 @@ message_kind kind_of_message(const replica_op& op) {
   case replica_op::kind::get:
   case replica_op::kind::digest:
   case replica_op::kind::outline:
+  case replica_op::kind::range:
     return message_kind::read;
   default:
     return op.gives() ? message_kind::put : message_kind::other;

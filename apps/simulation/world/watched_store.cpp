@@ -173,6 +173,11 @@ public:
     });
     return has_failed ? status{"memory: cannot scan: injected fault"} : scanned;
   }
+  /// Like reads of single keys, the range reads of clients meet no bad scans, and some of them are cold.
+  std::optional<status> scan_span(vnode_id vnode, const key_span& keys, bool may_wait,
+                                  const span_visitor& visit) const override {
+    return may_wait || try_get(vnode, keys.low) ? inner_->scan_span(vnode, keys, true, visit) : std::nullopt;
+  }
   status scan_log(vnode_id vnode, const std::vector<protocol::dot_range>& ranges,
                   const std::function<bool(const dot&, std::string_view)>& visit) const override {
     return inner_->scan_log(vnode, ranges, visit);

@@ -48,6 +48,12 @@ public:
     return {written, !more.empty() && past::has_summaries(more)};
   }
 
+  /// The same for all keys of a page (range_past.hpp).
+  void on_page(timestamp latest, const std::string& of_page) {
+    latest_ = std::max(latest_, latest);
+    read_ = join_pasts(read_, of_page);
+  }
+
   /// Lets a write replace what its session has seen of the key without reading it. @returns those writes, or nothing
   /// if the session no longer knows which of its writes are of this key: they might include other writers' siblings.
   std::optional<dot_clock> waive_wanted(vnode_id where, std::string_view key, conflict_rule rule) {

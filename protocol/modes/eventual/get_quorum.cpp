@@ -87,6 +87,15 @@ void get_quorum::object_received(node_id from, std::string object, get_outbox& o
   advance(out);
 }
 
+void get_quorum::page_received(node_id from, uint64_t digest, get_outbox& out) {
+  auto* x = find(from);
+  if (x == nullptr || x->wanted == asked::nothing || x->failed || x->has_object)
+    return;
+  set_digest(*x, digest);
+  x->has_object = true;
+  advance(out);
+}
+
 void get_quorum::digest_received(node_id from, uint64_t digest, get_outbox& out) {
   auto* x = find(from);
   if (planted(bug::answer_counted_twice) && x != nullptr && x->has_digest)

@@ -71,6 +71,9 @@ public:
   /// The answer to send_get. A malformed object counts as a storage_failure of its sender.
   /// @param object encoded and expanded, or empty. Its digest is computed here.
   void object_received(node_id from, std::string object, get_outbox& out);
+  /// The answer to send_get in a range read. The caller keeps and joins the pages, and reply_object() gets no object.
+  /// @pre read_repair::none
+  void page_received(node_id from, uint64_t digest, get_outbox& out);
   /// The answer to send_digest.
   void digest_received(node_id from, uint64_t digest, get_outbox& out);
   /// An awaited node has been linked.

@@ -100,7 +100,7 @@ reply_head read_reply_head(byte_reader& in, int depth) {
 bool read_only(const request& x) {
   return x.watched.empty() && all_of(x.commands, [](const auto& args) {
            const auto* command = args.empty() ? nullptr : commands::data_commands().find_for(args);
-           return command != nullptr && allows_follower_read(*command);
+           return command != nullptr ? allows_follower_read(*command) : internal::is_span(args);
          });
 }
 

@@ -1,6 +1,7 @@
 // Where one replica of a partition keeps its keys and its log.
 #pragma once
 
+#include "base/key_span.hpp"
 #include "base/listed_range.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/modes/strong/log/log_message.hpp"
@@ -29,6 +30,11 @@ public:
   virtual void probe(const std::string& after, scan_series& /*series*/,
                      const std::function<bool(std::string_view, std::string_view)>& visit) {
     scan(after, visit);
+  }
+  /// The same for a span, in its direction. @param expected_keys about how many the visitor wants.
+  virtual void scan_span(const key_span& keys, size_t /*expected_keys*/, const span_visitor& visit) {
+    visit_span(
+        keys, [this](const span_visitor& offer) { scan({}, offer); }, visit);
   }
   /// Scans from the first key on, but stops and returns false instead of waiting for the disk.
   virtual bool scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) {

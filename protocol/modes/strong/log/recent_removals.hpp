@@ -7,6 +7,7 @@
 #include "base/lease_clock.hpp"
 #include "protocol/modes/strong/log/log_runs.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <unordered_map>
 
@@ -20,6 +21,8 @@ public:
   /// Forgets the keys that were removed one to two seconds ago.
   void on_time(lease_instant now);
   position last_of(std::string_view key) const;
+  /// No later entry has removed any key.
+  position last() const { return std::max({forgotten_, older_.last, newer_.last}); }
 
 private:
   struct generation {

@@ -2,6 +2,8 @@
 
 #include "protocol/data/object.hpp"
 #include "protocol/modes/strong/eviction/request_uses.hpp"
+#include "protocol/modes/strong/primary/internal_commands.hpp"
+#include "protocol/modes/strong/primary/range_read.hpp"
 #include "protocol/modes/strong/primary/read_ahead.hpp"
 
 namespace crema::protocol::strong {
@@ -37,6 +39,27 @@ public:
     deadlines_.merge({0, changes_at});
     note({x->id.replica, x->id.counter});
     return entry_of(*x);
+  }
+
+  /// A removed key leaves no stamp, so the last removal of any key counts as a change of the range.
+  reply read_range(std::string_view encoded_query, keyspace& keys) {
+    range_read page{encoded_query, settings_, wall_.ms};
+    sure_ = sure_ && (!prepared_.is_prepared(page.query().keys) || planted(bug::range_ignores_prepared));
+    note(removals_.last());
+    budget_.before_read();
+    store_.scan_span(page.query().keys, page.query().limit, [&](std::string_view key, std::string_view object) {
+      auto x = decode_lww(object);
+      if (!sure() || !page.add_stored(key, x))
+        return false;
+      if (x) {
+        sure_ = sure_ && !is_near(deadlines_of(*x).changes_at);
+        note({x->id.replica, x->id.counter});
+      }
+      return true;
+    });
+    if (!sure())
+      throw commands::request_aborted{};
+    return page.finish(keys, [](const std::string& /*key*/, expiry_ms /*ends_at*/) { return false; });
   }
 
   /// A log entry may be written between two reads, so a page can be newer than its head, or gone.
@@ -94,7 +117,7 @@ std::optional<stamped_reply> read_stamped(replica_parts& replica, const request&
   try {
     replies.reserve(x.commands.size());
     for (const auto& args : x.commands)
-      replies.add(commands::run(args, keys));
+      replies.add(internal::is_span(args) ? stored.read_range(args[1], keys) : commands::run(args, keys));
   } catch (const commands::request_aborted&) {
     return std::nullopt;
   }

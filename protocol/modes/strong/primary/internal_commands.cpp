@@ -6,6 +6,7 @@
 #include "commands/table.hpp"
 #include "protocol/modes/strong/primary/execution.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
+#include "protocol/modes/strong/primary/range_read.hpp"
 
 #include <algorithm>
 
@@ -47,6 +48,8 @@ reply run_range(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   auto page = attempt.all().views.list_range(args[6], {args[1], args[2]}, most, args[5], attempt.budget());
   return page ? range_reply(std::move(*page)) : reply{};
 }
+
+reply run_span(const arguments& args, execution& attempt, keyspace& keys) { return read_range(attempt, args[1], keys); }
 
 reply run_sample(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   return range_reply(list_random_key(attempt, static_cast<uint64_t>(to_integer(args[1]).value_or(0))));
@@ -129,6 +132,7 @@ reply run_nothing(const arguments& /*args*/, execution& /*attempt*/, keyspace& /
 constexpr row rows[] = {
     {name::page, 2, takes_long, run_page},
     {name::range, 6, takes_long, run_range},
+    {name::span, 2, 0, run_span},
     {name::sample, 2, takes_long, run_sample},
     {name::clear, 1, takes_long | flushes, run_clear},
     {name::snapshot, 1, takes_long, run_snapshot},

@@ -18,6 +18,8 @@ constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback", *counts 
 constexpr const char *range = "kv.range", *sample = "kv.sample"; ///< Since first_with_listed_ranges.
 constexpr const char* deadlines = "kv.deadlines";                ///< Since first_with_field_deadlines.
 constexpr const char* restored = "kv.restored";                  ///< Since first_with_transactions.
+/// Takes an encoded range_query, and returns a range_page. A backup may answer it. Since first_with_ranges.
+constexpr const char* span = "kv.span";
 } // namespace name
 
 enum flag : uint8_t {
@@ -40,6 +42,8 @@ const row* find(std::string_view command);
 inline bool begins_with(const request& x, std::string_view command) {
   return !x.commands.empty() && x.commands[0][0] == command;
 }
+
+inline bool is_span(const arguments& args) { return args.size() == 2 && args[0] == name::span; }
 
 /// -> [where it ended or nil, key ...]. @param size a number, "all", or empty for the usual size of a page.
 inline arguments page(const std::string& after, const std::string& size = {}, const std::string& type = {}) {

@@ -48,6 +48,11 @@ public:
   bool is_prepared(const std::string& key) const {
     return !prepared_.empty() && (prepared_.begin()->first.empty() || prepared_.count(key) > 0);
   }
+  /// The same for any key of the span.
+  bool is_prepared(const key_span& keys) const {
+    auto first = prepared_.lower_bound(keys.low);
+    return prepared_.count({}) > 0 || (first != prepared_.end() && first->first < keys.high);
+  }
 
   /// True until the changes of records are on disk. Other partitions rely on them, whatever the bucket's durability.
   bool needs_sync() const { return is_unsynced_ || is_syncing_; }
