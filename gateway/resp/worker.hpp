@@ -140,8 +140,9 @@ private:
     uint32_t next_free = 0;
   };
   /// A CLIENT PAUSE that waits for the writes in flight.
-  struct pause_wait {
-    uint64_t spared = 0, until_us = 0;
+  /// A pause or a change of users that waits for writes in flight.
+  struct write_wait {
+    std::function<bool()> is_over;
     std::function<void()> then;
   };
   static constexpr uint32_t no_slot = UINT32_MAX;
@@ -156,8 +157,7 @@ private:
   void end_revoked_waits(client_socket& s);
   void send_idle_away();
   void review_paused();
-  void await_writes();
-  void check_revoked_writes();
+  void poll_write_waits();
   /// Does it with every connection, and forgets those that are finished then.
   template <class F>
   void for_each_session(F what);
@@ -184,11 +184,9 @@ private:
   std::deque<std::pair<uint64_t, stepped_work>> stepped_; // With the ids of their replies.
   timer step_timer_{clock_, loop_};
   timer pause_timer_{clock_, loop_}, writes_timer_{clock_, loop_};
-  std::vector<pause_wait> pause_waits_;
+  std::vector<write_wait> write_waits_;
   /// The connections that were writing when their rights changed, each with its next sequence number at that time.
   std::unordered_map<client_socket*, uint64_t> revoked_;
-  std::vector<std::function<void()>> revoked_waits_;
-  timer revoked_timer_{clock_, loop_};
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   blocking_adapter poller_{*this};

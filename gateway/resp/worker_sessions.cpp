@@ -64,20 +64,24 @@ void worker::follow_users() {
 void worker::await_revoked_writes(std::function<void()> then) {
   post([this, then = std::move(then)] {
     follow_users();
-    revoked_waits_.push_back(then);
-    check_revoked_writes();
+    auto have_ended = [this] {
+      erase_if(revoked_, [](const auto& x) {
+        auto& s = *x.first;
+        return !s.has_abandoned_requests() && (s.has_answered_before(x.second) || !s.has_write_in_flight());
+      });
+      return revoked_.empty();
+    };
+    write_waits_.push_back({have_ended, then});
+    poll_write_waits();
   });
 }
 
-void worker::check_revoked_writes() {
-  erase_if(revoked_, [](const auto& x) {
-    auto& s = *x.first;
-    return !s.has_abandoned_requests() && (s.has_answered_before(x.second) || !s.has_write_in_flight());
-  });
-  if (!revoked_.empty())
-    return revoked_timer_.start(std::chrono::milliseconds{1}, [this] { check_revoked_writes(); });
-  for (const auto& then : std::exchange(revoked_waits_, {}))
-    then();
+void worker::poll_write_waits() {
+  look_at_clock();
+  for (auto& wait : std::exchange(write_waits_, {}))
+    wait.is_over() ? wait.then() : write_waits_.push_back(std::move(wait));
+  if (!write_waits_.empty())
+    writes_timer_.start(std::chrono::milliseconds{1}, [this] { poll_write_waits(); });
 }
 
 /// Ends what a connection waits for without sending commands, if its user may no longer ask for it.
@@ -128,8 +132,13 @@ void worker::follow_pause(uint64_t spared, std::function<void()> then) {
   constexpr uint64_t patience_us = 1'000'000; // Less than a peer waits for the answer.
   post([this, spared, then = std::move(then)] {
     review_paused();
-    pause_waits_.push_back({spared, stats_.now_us + patience_us, then});
-    await_writes();
+    auto is_over = [this, spared, until_us = stats_.now_us + patience_us] {
+      auto writes = [spared](const auto& x) { return x.first->info().id != spared && x.first->has_write_in_flight(); };
+      return env_.pause.mode_at(stats_.now_us) == pause_mode::none || stats_.now_us >= until_us ||
+             none_of(sessions_, writes);
+    };
+    write_waits_.push_back({is_over, then});
+    poll_write_waits();
   });
 }
 
@@ -147,22 +156,6 @@ void worker::review_paused() {
     s.client().set_paused(false);
     s.is_gone() ? s.close() : s.pump();
   });
-}
-
-void worker::await_writes() {
-  look_at_clock();
-  auto is_paused = env_.pause.mode_at(stats_.now_us) != pause_mode::none;
-  for (auto& wait : std::exchange(pause_waits_, {})) {
-    auto writes = [&wait](const auto& x) {
-      return x.first->info().id != wait.spared && x.first->has_write_in_flight();
-    };
-    if (is_paused && stats_.now_us < wait.until_us && std::any_of(sessions_.begin(), sessions_.end(), writes))
-      pause_waits_.push_back(std::move(wait));
-    else
-      wait.then();
-  }
-  if (!pause_waits_.empty())
-    writes_timer_.start(std::chrono::milliseconds{1}, [this] { await_writes(); });
 }
 
 void worker::tell_monitors(const std::shared_ptr<const std::string>& line) {
@@ -237,7 +230,6 @@ void worker::end() {
   reminder_timer_.cancel();
   pause_timer_.cancel();
   writes_timer_.cancel();
-  revoked_timer_.cancel();
   poller_.stop();
   tracking_.stop();
   end_.set_value(); // This object may go now.
