@@ -14,10 +14,10 @@ public:
 
 private:
   void read_siblings(std::string_view object, uint64_t now_ms, bool with_context);
-  void read_convergent(std::string_view object, uint64_t now_ms);
+  void read_convergent(std::string_view object, uint64_t now_ms, bool with_context);
 
   range_item item_;
-  std::string held_; // The context of siblings, or the value of a convergent string.
+  std::string context_, computed_value_;
 };
 
 } // namespace crema::protocol

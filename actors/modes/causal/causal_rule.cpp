@@ -8,6 +8,7 @@
 // Both first wait for the ring of the last vacating that the session has seen.
 #include "actors/modes/causal/causal_requests.hpp"
 #include "actors/modes/eventual/leaderless_operation.hpp"
+#include "protocol/modes/causal/range_past.hpp"
 #include "protocol/modes/causal/request_past.hpp"
 
 #include <fmt/format.h>
@@ -101,7 +102,16 @@ public:
       mark_.moment = operation_context::new_moment();
   }
 
-  void on_page(timestamp latest, const std::string& past) override { past_.on_page(latest, past); }
+  void on_key_of_page(std::string_view key, std::string_view object, bool is_fresh) override {
+    if (!page_)
+      page_ = std::make_unique<protocol::causal::range_past>();
+    page_->on_read(op_.vnode(), key, object, is_fresh, op_.bucket->is_convergent());
+  }
+
+  protocol::dot_clock unseen_in(const std::vector<const protocol::replica_page*>& pages) const override {
+    auto settle = [this](protocol::past& x) { context().env->shared->settled.settle(x); };
+    return protocol::causal::unseen_in(pages, op_.vnode(), request().key, request().seen.of_key, settle);
+  }
 
   /// If owners were behind, the read is repeated after a pause: one of them may catch up, or another may return. A
   /// plain write then replaces what its session has seen of the key, and no longer needs to read it.
@@ -190,6 +200,8 @@ public:
       return true;
     }
     count_wait();
+    if (page_)
+      past_.on_page(page_->latest(), page_->encode());
     r.mark = mark_;
     r.mark.version = mark_.written;
     for (const auto& x : r.values)
@@ -365,6 +377,7 @@ private:
   std::optional<node_id> has_it_; // The last owner that answered.
   uint32_t tries_ = 0;            // The number of failed tries.
   uint32_t pause_ = 0;            // The number of reminders until the next try.
+  std::unique_ptr<protocol::causal::range_past> page_; // What a range read shows.
   // The write.
   std::optional<client_reply> written_; // The reply, while it waits for the other owners.
   size_t lingered_ = 0;                 // The number of reminders for which it has waited.

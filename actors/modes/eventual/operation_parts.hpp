@@ -5,6 +5,10 @@
 
 namespace crema {
 
+namespace protocol {
+struct replica_page;
+}
+
 /// The step that a part asks for. It may destroy the running quorum machine, so it is taken after that has returned.
 enum class next_step : uint8_t { wait, read_again, begin_write };
 
@@ -92,8 +96,12 @@ public:
   virtual void before_loss(node_id /*node*/) {}
   /// Receives the object that the value rule has accepted as the result of the read.
   virtual void on_object(const std::string& /*object*/) {}
-  /// The same for a range read: the newest timestamp in its page, and the encoded past of what that shows.
-  virtual void on_page(timestamp /*latest*/, const std::string& /*past*/) {}
+  /// The same for each key that the page of a range read covers. @param is_fresh as replica_answer::fresh.
+  virtual void on_key_of_page(std::string_view /*key*/, std::string_view /*object*/, bool /*is_fresh*/) {}
+  /// The writes that the pages of a range read still lack.
+  virtual protocol::dot_clock unseen_in(const std::vector<const protocol::replica_page*>& /*pages*/) const {
+    return {};
+  }
   /// Called after an answer to the write, a lost node or a new ring.
   virtual void after_quorum_event() {}
   virtual void after_reminder() {}

@@ -3,8 +3,8 @@
 #include "actors/modes/eventual/leaderless_operation.hpp"
 #include "protocol/convergent/copies.hpp"
 #include "protocol/convergent/read.hpp"
-#include "protocol/modes/causal/range_past.hpp"
 #include "protocol/range/range_item_reader.hpp"
+#include "protocol/range/replica_page.hpp"
 
 #include <fmt/format.h>
 
@@ -63,7 +63,7 @@ public:
     arrived.page = std::move(*page);
     // The page stays in any case. But the quorum is not complete until the pages together satisfy the session.
     if (has_session() && op_.read.quorum().answered() + 1 >= op_.read.quorum().required())
-      if (auto lacking = unseen_writes(); !lacking.empty())
+      if (auto lacking = op_.session().unseen_in(pages()); !lacking.empty())
         refuse(errc::behind, fmt::format("{} lacks {} of the writes that the session or the page depends on",
                                          context().env->name_of(from), lacking.size()));
   }
@@ -72,7 +72,6 @@ public:
     protocol::page_join join{pages(), query_.keys, op_.bucket->conflict};
     protocol::page_limiter shown{limit_};
     protocol::range_page_writer page;
-    protocol::causal::range_past learned;
     std::string_view ended_at, last_key;
     auto is_undecided = false;
     for (size_t stale_keys = 0; join.next(); last_key = join.key()) {
@@ -91,7 +90,7 @@ public:
         break;
       }
       if (copy && has_session())
-        learned.on_read(op_.vnode(), join.key(), copy->object, join.is_fresh(), op_.bucket->is_convergent());
+        op_.session().on_key_of_page(join.key(), copy->object, join.is_fresh());
       is_undecided = is_undecided || !copy;
       stale_keys += !copy || !repairs.empty() ? 1 : 0;
       if (!copy)
@@ -106,7 +105,6 @@ public:
     client_reply r;
     r.values.push_back({page.finish(ended_at.empty() ? join.shortest().ended_at : ended_at)});
     context().note_read(op_.bucket->id, r.values.front().value.size());
-    op_.session().on_page(learned.latest(), learned.encode());
     return after_repairs(std::move(r));
   }
 
@@ -164,11 +162,6 @@ private:
     for (const auto& x : answers_)
       all.push_back(&x.page);
     return all;
-  }
-
-  protocol::dot_clock unseen_writes() const {
-    auto settle = [this](protocol::past& x) { context().env->shared->settled.settle(x); };
-    return protocol::causal::unseen_in(pages(), op_.vnode(), request().key, request().seen.of_key, settle);
   }
 
   /// The join of the key's copies. If the excerpts of a convergent key differ too much for that, the copy of a replica

@@ -108,8 +108,10 @@ private:
   void end(size_t i) {
     const auto& op = e_.operations[i];
     const auto* k = key_of(op);
-    if (k == nullptr || !op.in_session)
+    if (k == nullptr || !op.in_session || op.request.is_range)
       return;
+    if (op.part_of)
+      learn_page(i);
     auto shown = versions(*k, op, i);
     if (op.is_read())
       check(*k, op, i, shown);
@@ -118,6 +120,19 @@ private:
     auto& c = clients_.at(op.client);
     learn(*k, shown, c.seen);
     c.answered.set(i);
+  }
+
+  /// A page must not show a value without the writes in it that the value's writer had seen.
+  void learn_page(size_t part) {
+    const auto& all = e_.operations.operations();
+    auto is_in_page = [&](size_t i) { return i < all.size() && all[i].part_of == all[part].part_of; };
+    auto first = part;
+    while (is_in_page(first - 1))
+      --first;
+    for (auto i = first; is_in_page(i); ++i) {
+      learn(*key_of(all[i]), versions(*key_of(all[i]), all[i], i), at_begin_[part]);
+      clients_.at(all[i].client).answered.set(i);
+    }
   }
 
   void learn(const key_model& k, const std::set<size_t>& shown, write_set& seen) const {
@@ -197,8 +212,8 @@ private:
       const auto& x = k.writes[w];
       auto there = lww ? any_of(shown, [&](size_t s) { return !k.writes[s].is_older(x); }) : op.context.contains(x.id);
       if (there || !x.amended_siblings.empty() || is_lost(x) ||
-          (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) || is_forgotten(k, w, op) ||
-          (lww && lost_to_one_that_is_gone(k, x, i)))
+          ((lww || op.part_of) && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
+          is_forgotten(k, w, op) || (lww && lost_to_one_that_is_gone(k, x, i)))
         continue;
       out_.push_back({"sessions never go back in time",
                       fmt::format("{}. It had seen {}, or what came after that, when {}", describe(op, e_.cluster),

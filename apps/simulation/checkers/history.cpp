@@ -23,6 +23,11 @@ void history::add(operation op) {
   acknowledged_ += done ? 1 : 0;
 }
 
+void history::add_part(operation op) {
+  op.id = operations_.size();
+  operations_.push_back(std::move(op));
+}
+
 void history::complete(size_t index, const client_reply& reply, sim_time now, uint64_t wall_ms) {
   auto& op = operations_[index];
   op.completed = now;
@@ -119,6 +124,8 @@ std::string describe(const operation& op, const config::cluster_config& cluster)
   auto levels = op.is_read() ? read : op.request.read_first ? read + ", " + write : write;
   if (op.request.repair == protocol::read_repair::foreground)
     levels += ", repair in the foreground";
+  if (op.part_of || op.request.is_range)
+    levels += op.part_of ? ", in a range" : ", as the prefix of a range";
   auto what = op.is_read()                                      ? fmt::format("read {}", where)
               : op.request.what == client_request::kind::remove ? fmt::format("removed {}", where)
               : op.request.what == client_request::kind::amend

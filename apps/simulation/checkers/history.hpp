@@ -46,6 +46,7 @@ struct operation {
   bool existed = false;                    ///< As the reply to a write that reads first said.
   /// The context may name increments that no answering replica had, because a removal of the key has overtaken them.
   bool has_wider_context = false;
+  std::optional<size_t> part_of; ///< The range read from whose page this read was derived (range_parts.hpp).
 
   bool is_read() const { return request.what == client_request::kind::get; }
   bool acknowledged() const { return result == outcome::ok && !is_read(); }
@@ -60,6 +61,8 @@ public:
   void complete(size_t index, const client_reply& reply, sim_time now, uint64_t wall_ms);
   void lose(size_t index, sim_time now, uint64_t wall_ms);
   void widen_context(size_t index) { operations_[index].has_wider_context = true; }
+  /// Adds an operation that has begun and ended together with another one.
+  void add_part(operation op);
   /// For hand-made histories.
   void add(operation op);
 

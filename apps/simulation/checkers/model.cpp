@@ -39,6 +39,8 @@ model::model(const evidence& e, findings& out) {
   const auto& ops = e.operations.operations();
   for (size_t i = 0; i < ops.size(); ++i) {
     const auto& op = ops[i];
+    if (op.request.is_range) // Its parts follow.
+      continue;
     auto& k = keys_[{op.request.bucket, op.request.key}];
     k.bucket = op.request.bucket;
     k.key = op.request.key;

@@ -1,6 +1,7 @@
 #include "apps/simulation/workloads/client_connection.hpp"
 
 #include "apps/simulation/checkers/needless_waits.hpp"
+#include "apps/simulation/checkers/range_parts.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "protocol/convergent/object.hpp"
 
@@ -94,7 +95,7 @@ client_connection::waiting client_connection::invoke(const client_request& r, ne
 world::submission client_connection::submission_of(const waiting& x, client_request r) {
   auto node = node_;
   auto index = x.operation;
-  auto able = r.what == client_request::kind::get ? able_to_serve(w_, vnode_of(r), r) : able_owners{};
+  auto able = r.what == client_request::kind::get && !r.is_range ? able_to_serve(w_, vnode_of(r), r) : able_owners{};
   return {std::move(r),
           [this, index, node, able, answer = x.answer](const client_reply& reply) {
             check_refusal(w_, able, h_[index], reply);
@@ -105,6 +106,8 @@ world::submission client_connection::submission_of(const waiting& x, client_requ
               for (const auto* past : {&reply.past, &reply.shown})
                 session_.take(reply.latest, *past);
             trace(index);
+            if (h_[index].request.is_range && reply.status == errc::ok)
+              record_page(index);
             if (h_[index].acknowledged() && acknowledged_)
               acknowledged_(node);
             answer(&reply);
@@ -116,6 +119,12 @@ world::submission client_connection::submission_of(const waiting& x, client_requ
               move();
             answer(nullptr);
           }};
+}
+
+void client_connection::record_page(size_t operation) {
+  auto is_convergent = find_bucket(w_.cluster(), h_[operation].request.bucket)->is_convergent();
+  if (auto fault = add_range_parts(h_, operation, !is_convergent); !fault.empty())
+    w_.report({"keys are listed in order", describe(h_[operation], w_.cluster()) + ": " + fault, w_.now()});
 }
 
 /// The client usually waits longer than a request takes, and sometimes shorter.
@@ -144,7 +153,7 @@ void client_connection::take_session(client_request& r) {
   r.seen.latest = session_.latest();
   if (!reads)
     r.seen.past = session_.encoded_past();
-  r.seen.of_key = seen.excerpt(vnode_of(r), r.key).encode();
+  r.seen.of_key = (r.is_range ? seen.excerpt_of_prefix(vnode_of(r), r.key) : seen.excerpt(vnode_of(r), r.key)).encode();
 }
 
 void client_connection::carry_session() {

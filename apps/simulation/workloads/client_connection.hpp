@@ -48,6 +48,7 @@ private:
 
   waiting invoke(const client_request& r, next_fn next, bool must_succeed, std::optional<size_t> merged_client);
   world::submission submission_of(const waiting& x, client_request r);
+  void record_page(size_t operation);
   void lose_patience(const waiting& x);
   std::optional<size_t> merge_session(const client_request& r);
   std::optional<protocol::causal::session> resume_token_of(client_connection& client);

@@ -1,5 +1,8 @@
 #include "apps/simulation/workloads/strong_calls.hpp"
 
+#include "protocol/modes/strong/primary/internal_commands.hpp"
+#include "protocol/range/range_page.hpp"
+#include "protocol/range/range_query.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
@@ -63,6 +66,24 @@ sim_time pause_amid_sharding(const world& w, sim_time usual) {
 size_t any_running_node(const world& w, random_stream& random) {
   auto running = w.nodes_where([&w](size_t n) { return w.running(n); });
   return running.empty() ? 0 : running[random.below(running.size())];
+}
+
+commands::arguments range_command(key_span keys, uint64_t limit) {
+  return {protocol::strong::internal::name::span, protocol::range_query{std::move(keys), limit}.encode()};
+}
+
+std::optional<commands::reply> value_in_range(const commands::arguments& command, const commands::reply& told,
+                                              std::string_view key) {
+  auto page = protocol::range_page::decode(told.text).value();
+  auto keys = protocol::range_query::decode(command.at(1)).value().keys;
+  if (!page.ended_at().empty() && keys.precedes(page.ended_at(), key))
+    return std::nullopt;
+  commands::reply value;
+  page.for_each([&](const protocol::range_item& x) {
+    if (x.key == key)
+      value = commands::reply::bulk(std::string{x.values.front().bytes});
+  });
+  return value;
 }
 
 void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apps/simulation/world/world.hpp"
+#include "base/key_span.hpp"
 #include "base/result.hpp"
 #include "protocol/modes/strong/request.hpp"
 
@@ -34,6 +35,12 @@ inline std::string group_prefix(bucket_id bucket, const std::string& name) {
 /// reply is a failure too.
 void run_request(world& w, size_t node, bucket_id bucket, const std::string& key, const protocol::strong::request& what,
                  const std::function<void(const result<commands::reply>&)>& done);
+
+/// The command for a range read, and what its reply says of a key in the range: its value or nil. Nothing: the page
+/// ends before the key.
+commands::arguments range_command(key_span keys, uint64_t limit);
+std::optional<commands::reply> value_in_range(const commands::arguments& command, const commands::reply& told,
+                                              std::string_view key);
 
 /// Runs the commands as one transaction, like run_request(). `done` gets one reply for each command.
 /// @param together as a pipeline, which fails if the primary wants its commands one by one.

@@ -19,7 +19,7 @@ namespace {
 
 /// A command, and what its reply says of the key.
 struct asked {
-  enum class tells : uint8_t { nothing, list, count, counted, done };
+  enum class tells : uint8_t { nothing, list, count, counted, done, range };
   strong::arguments command;
   tells what = tells::nothing;
   size_t key = 0; ///< Its place among those of the step.
@@ -38,6 +38,13 @@ bool note(const asked& a, const strong::reply& r, ordered_step& step) {
     return true;
   case tells::counted:
     step.keys[a.key].before = static_cast<uint64_t>(r.number) - 1;
+    return true;
+  case tells::range: // It tells nothing of the keys behind the end of its page.
+    for (size_t i = 0; i < step.keys.size(); ++i) {
+      auto key = step.keys[i].key.substr(step.keys[i].key.find('/') + 1);
+      if (auto value = value_in_range(a.command, r, key))
+        note({{}, key.back() == 'n' ? tells::count : tells::list, i}, *value, step);
+    }
     return true;
   case tells::done: // KV.CAS and SET NX.
     return r.number == 1 || r.text == "OK";
@@ -217,7 +224,7 @@ struct strong_clients::impl {
     case 4:
       return send(c, several(c, at, true), go_on);
     case 5:
-      return send(c, several(c, at, false), go_on);
+      return send(c, c.random.one_in(3) ? several(c, at, false) : ranging(c, at), go_on);
     case 6:
       return send(c, reading(at, which), [=, &c](const ordered_step& x, const strong::reply* reply) {
         reply != nullptr ? send(c, comparing(c, at, which, *x.keys.front().list), go_on) : loop(c);
@@ -274,6 +281,13 @@ struct strong_clients::impl {
     counts.all[0].key = 2;
     x.step.keys.push_back(counts.step.keys[0]);
     x.all.push_back(counts.all[0]);
+    return x;
+  }
+
+  /// The same in one range read.
+  static sending ranging(client& c, const where& at) {
+    auto x = several(c, at, false);
+    x.all = {{range_command({at.tag, at.tag + 'z', c.random.one_in(2)}, c.random.between(2, 4)), asked::tells::range}};
     return x;
   }
 

@@ -114,6 +114,7 @@ void transaction_clients::write_and_look() {
            return;
          send(reader, {read});
          list(mark + 'a');
+         read_as_range(reader, mark + 'a');
        });
   send(reader, {read});
 }
@@ -148,6 +149,19 @@ void transaction_clients::list(const std::string& created) {
     x.answered = w_.now();
     x.views = {key_view::of_presence(name, std::count(told.keys.begin(), told.keys.end(), name) > 0)};
   });
+}
+
+/// These keys have no hash tag, so the range has only one.
+void transaction_clients::read_as_range(size_t node, const std::string& name) {
+  auto command = range_command({name, name + '\0', random_.one_in(2)}, 1);
+  auto note = [this, command, name, number = invoke(node, "range " + name)](const outcome& told) {
+    auto value = told ? value_in_range(command, *told, name) : std::nullopt;
+    if (!value)
+      return;
+    history_.requests[number].answered = w_.now();
+    history_.requests[number].views = {view_of_value(name, *value)};
+  };
+  run_request(w_, node, sharded_bucket, name, {{command}, false, {}}, note);
 }
 
 /// The snapshots of a backup are read later, and have to show one moment within the request that has opened them.

@@ -29,6 +29,7 @@ private:
   void write_and_look();
   void watch_and_write();
   void list(const std::string& created);
+  void read_as_range(size_t node, const std::string& name);
   void cut();
   void list_cut();
   void list_snapshot(size_t node, size_t number, const std::string& name, const std::string& id);

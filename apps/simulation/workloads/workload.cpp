@@ -1,7 +1,9 @@
 #include "apps/simulation/workloads/workload.hpp"
 
+#include "apps/simulation/checkers/range_parts.hpp"
 #include "apps/simulation/workloads/client_connection.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/range/range_query.hpp"
 
 #include <fmt/format.h>
 
@@ -19,6 +21,8 @@ using kind = client_request::kind;
 namespace {
 
 constexpr size_t set_elements_max = 60;
+constexpr const char* series_prefix = "{t}";
+constexpr uint64_t series_keys = 7;
 
 struct key_ref {
   bucket_id bucket;
@@ -143,6 +147,8 @@ struct workload::impl {
       c.connection.merge_next(clients[c.random.below(clients.size())].connection);
     if (c.random.one_in(12))
       return pipeline(c, {b.id, c.random.one_in(2) ? "hot" : name("r", c.random.below(8))});
+    if (c.random.one_in(7))
+      return series(c, b.id, c.random.between(1, 5));
     if (b.has_sessions() && c.random.one_in(4))
       return chain(c, b.id);
     if (!lww && c.random.one_in(50))
@@ -332,6 +338,46 @@ struct workload::impl {
     });
   }
 
+  /// Changes some keys of a series, and then reads a range of it through another node, which may lack the changes.
+  void series(client& c, bucket_id bucket, uint64_t steps) {
+    if (stopped)
+      return loop(c);
+    if (steps == 1) {
+      c.connection.move();
+      return read_pages(c, range_request(c, bucket), go_on(c));
+    }
+    key_ref where{bucket, name(series_prefix, c.random.below(series_keys))};
+    auto siblings = rule(bucket) == conflict_rule::siblings;
+    auto r = c.random.one_in(3) ? request(c, kind::remove, where)
+                                : put_request(c, where, false, c.random.one_in(5) ? c.random.between(200, 20'000) : 0);
+    r.read_first = siblings && (r.what == kind::remove || !c.random.one_in(6));
+    send(c, std::move(r), [this, &c, bucket, steps](const client_reply*) { series(c, bucket, steps - 1); });
+  }
+
+  client_request range_request(client& c, bucket_id bucket) const {
+    auto low = name(series_prefix, c.random.below(series_keys)),
+         high = name(series_prefix, c.random.below(series_keys));
+    protocol::range_bounds bounds{series_prefix};
+    if (c.random.one_in(4))
+      (c.random.one_in(2) ? bounds.from : bounds.after) = low;
+    if (c.random.one_in(4))
+      (c.random.one_in(2) ? bounds.to : bounds.before) = high;
+    bounds.reverse = c.random.one_in(2);
+    auto r = request(c, kind::get, {bucket, series_prefix});
+    r.is_range = true;
+    r.value = protocol::range_query{bounds.to_span().value(), c.random.between(1, series_keys), true}.encode();
+    return r;
+  }
+
+  /// Follows the cursor to the end of the range, or to the first failure.
+  void read_pages(client& c, const client_request& r, const next_fn& done, bool must_succeed = false) {
+    auto next = [this, &c, r, done, must_succeed](const client_reply* reply) {
+      auto rest = next_range_read(r, reply);
+      rest && (must_succeed || !stopped) ? read_pages(c, *rest, done, must_succeed) : done(reply);
+    };
+    send(c, r, std::move(next), must_succeed);
+  }
+
   /// Plain SET and DEL of a siblings bucket: the coordinator reads first.
   void plain(client& c, const key_ref& where) {
     switch (c.random.below(5)) {
@@ -476,6 +522,14 @@ void workload::read_everything() {
       c.connection.use(c.connection.some_node());
       impl_->send(
           c, std::move(r), [](const client_reply*) {}, true);
+    }
+    auto has_ranges = [this](size_t n) { return impl_->w.message_version(n) >= first_with_ranges; };
+    if (where.key == series_prefix && all_of(impl_->w.members(), has_ranges)) {
+      auto r = impl_->range_request(c, where.bucket);
+      r.read = {quorum_level::kind::all};
+      r.read_owners = {};
+      impl_->read_pages(
+          c, r, [](const client_reply*) {}, true);
     }
   }
 }
