@@ -139,7 +139,6 @@ private:
     uint32_t generation = 0;
     uint32_t next_free = 0;
   };
-  /// A CLIENT PAUSE that waits for the writes in flight.
   /// A pause or a change of users that waits for writes in flight.
   struct write_wait {
     std::function<bool()> is_over;
