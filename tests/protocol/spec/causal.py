@@ -23,6 +23,9 @@ C7  A value may store a summary (present members, time) for dependencies that al
 C8  After a crash, and until it has met another owner, a replica takes writes. It serves a session that has seen nothing but its
     self-contained versions: those from its disk, and those written by such sessions. It also serves a version newer than the session.
 V5  A session carries the last vacating that it has seen, and a node with an older ring neither serves it nor gets newer values.
+C11 A summary names a superset of the keys of its writes, and counts only for those.
+C12 A merge of two sessions has the entries and summaries of both, and the later timestamp and vacating. It has seen only one replica's
+    self-contained versions if both sessions have.
 
 The class Sites adds a link that fails at any moment, and the power failure of a site.
 
@@ -61,6 +64,12 @@ LEAVE_OUT_IN_OUTAGES = {
     "C7-doubt": "a witness stays one through a crash",
     "C8": "a replica serves every session after a crash",
     "C8-contained": "every version of that replica counts as self-contained",
+    "C11": "a summary names the key of only one of its writes",
+    "C12-entries": "a merge lacks the other session's entries",
+    "C12-summaries": "a merge lacks the other session's summaries",
+    "C12-time": "a merge keeps the session's own timestamp",
+    "C12-epoch": "a merge keeps the session's own vacating",
+    "C12-source": "a merge keeps the session's own sole source",
     "V5": "tokens lack the vacating",
     "V5-values": "values reach a node ahead of the ring",
 }
@@ -352,8 +361,10 @@ class Outages:
         if covered and self.absent:
             self.summarized += 1
             exact -= covered
-            summaries.add((present, 1 + max(time for v in covered for time in self.acks[v].values())))
-        version = (1 + max(node.time, client.highest, *(time for _, time in summaries)), at, key)
+            keys = sorted(v[2] for v in covered)
+            keys = frozenset(keys[:1] if self.without == "C11" else keys)
+            summaries.add((present, 1 + max(time for v in covered for time in self.acks[v].values()), keys))
+        version = (1 + max(node.time, client.highest, *(time for _, time, _ in summaries)), at, key)
         self.acks[version], self.stored[version] = {}, (exact, summaries, client.past)
         self.acknowledge(at, version)
         if node.contained is not None and client.source in ("any", at):
@@ -364,6 +375,19 @@ class Outages:
             elif self.delivers(at, other):
                 self.acknowledge(other, version)
         self.learn(client, at, version)
+
+    def merge(self, client, other):
+        client.past = client.past | other.past
+        if self.without != "C12-entries":
+            client.token = client.token | other.token
+        if self.without != "C12-summaries":
+            client.summaries = client.summaries | other.summaries
+        if self.without != "C12-time":
+            client.highest = max(client.highest, other.highest)
+        if self.without != "C12-epoch":
+            client.epoch = max(client.epoch, other.epoch)
+        if self.without != "C12-source" and other.source not in ("any", client.source):
+            client.source = other.source if client.source == "any" else None
 
     def vouches(self, client, at, key, present, time):
         node = self.nodes[at]
@@ -378,7 +402,8 @@ class Outages:
         has = max((v for v in node.log if v[2] == key), default=(0,))
         if any(v[2] == key and v > has for v in client.token):
             return
-        if not all(time <= has[0] or self.vouches(client, at, key, present, time) for present, time in client.summaries):
+        if not all(key not in keys or time <= has[0] or self.vouches(client, at, key, present, time)
+                   for present, time, keys in client.summaries):
             return
         if node.contained is not None and client.source not in ("any", at) and has[0] <= client.highest and self.without != "C8":
             return
@@ -427,6 +452,8 @@ class Outages:
                     self.write(client, at, key, other)
                 else:
                     self.read(client, at, key)
+        elif dice < .72:
+            self.merge(client, rng.choice(self.clients))
         elif dice < .78:
             self.clients[self.clients.index(client)] = Client()
         elif dice < .86 and self.flight:
@@ -443,8 +470,9 @@ class Outages:
             self.vacate()
 
     def check(self):
-        for version, (_, summaries, _) in self.stored.items():
-            assert all(time < version[0] for _, time in summaries), "no clock may ever reach the time of a summary"
+        for version, (_, summaries, past) in self.stored.items():
+            assert all(older[0] < version[0] for older in past), "timestamps contradict causality"
+            assert all(time < version[0] for _, time, _ in summaries), "no clock may ever reach the time of a summary"
 
 
 class Sites:
