@@ -469,6 +469,31 @@ TEST_F(Checkers, ExcuseNoLostDiskButTwoCopiesAtOnce) {
   EXPECT_EQ(finding(), "") << "both may be gone";
 }
 
+TEST_F(Checkers, FindAReadThatMissesAWriteOfAMergedSession) {
+  cluster.buckets[0].mode = *protocol::mode_named("causal");
+  named(0, 1, "c0-1");
+  auto add_of_client = [this](operation op, size_t client, std::optional<size_t> merged) {
+    op.in_session = true;
+    op.client = client;
+    op.merged_client = merged;
+    add(std::move(op));
+  };
+  auto goes_back = [this] {
+    findings of_model, out;
+    auto e = all();
+    check_sessions(e, model{e, of_model}, {}, out);
+    return !out.empty();
+  };
+  add_of_client(read(0, {}), 1, 0);
+  auto write = next(client_request::kind::put, 0);
+  write.request.value = "c0-1";
+  add_of_client(write, 0, {});
+  add_of_client(read(0, {}), 1, {});
+  EXPECT_FALSE(goes_back()) << "the merge came before the write";
+  add_of_client(read(0, {}), 1, 0);
+  EXPECT_TRUE(goes_back());
+}
+
 TEST_F(Checkers, ExcuseASessionOnlyIfMostOwnersCrashedBeforeTheirSync) {
   cluster.buckets[0].mode = *protocol::mode_named("causal");
   named(0, 1, "c0-1");
