@@ -16,6 +16,7 @@ FORMS = """incr C; decrby C I; incrbyfloat C F; set C I; set C F keepttl; set C 
     sadd S M M M M M M; srem S M M; scard S; smembers S; smismember S M M; sinter S S; sunion S S; sdiff S S; sintercard I S S;
     zadd Z F M F M F M F M; zadd Z ch incr F M; zincrby Z F M; zrem Z M; zcard Z; zscore Z M; zrank Z M; zrange Z 0 -1 withscores;
     zremrangebyscore Z F F; zremrangebyrank Z 0 0; zunion 2 Z S withscores; zcount Z F F; geoadd G I I M; geopos G M M;
+    zadd Z gt F M F M F M; zadd Z lt ch F M F M; zadd Z gt lt F M; pfmerge P P P; pfmerge P; pfmerge P S;
     georadius G 0 0 300 km count 99; pfadd P M M; pfcount P P; sort S alpha; getset C I; set C I get; getdel K; ping""".split(";")
 UNORDERED = {"smembers", "sinter", "sunion", "sdiff", "georadius"}
 
@@ -103,8 +104,8 @@ class ConvergentCommands(CollectionCase):
             self.assert_error(client.call("KV.GET", "s"), "WRONGTYPE")
             self.assertEqual(client.call("KV.EXPLAIN", "INCR", "n")[0], 1)
             for line in ("LPUSH l a", "LRANGE l 0 1", "XADD x * a b", "SPOP s", "ZPOPMIN z", "SET k v NX", "SETNX k v", "HSETNX h a b",
-                         "ZADD z GT 1 a", "GEOADD z XX 1 1 a", "APPEND k v", "SMOVE s t a", "SUNIONSTORE t s", "SORT s STORE t",
-                         "SORT_RO s BY w*", "HEXPIRE h 1 FIELDS 1 a", "DELEX k IFEQ a", "WATCH k", "EVAL return 0"):
+                         "ZADD z XX GT 1 a", "GEOADD z XX 1 1 a", "APPEND k v", "SMOVE s t a", "SUNIONSTORE t s", "SORT s STORE t",
+                         "ZADD z GT INCR 1 a", "SORT_RO s BY w*", "HEXPIRE h 1 FIELDS 1 a", "DELEX k IFEQ a", "WATCH k", "EVAL return 0"):
                 self.assert_error(client.call(*line.split()), "ERR", "needs a strong bucket")
             for line in ("INCR other", "DEL n other", "DBSIZE", "SET n 1 XX", "MEMORY USAGE n", "LPUSH n a"):
                 *_, refused, aborted = client.pipeline([("MULTI",), ("INCR", "n"), line.split(), ("EXEC",)])

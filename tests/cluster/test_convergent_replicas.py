@@ -1,5 +1,6 @@
 """The replicas of crdt buckets on RocksDB: busy keys, listings, purges and a restart."""
 
+import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import ClusterCase, wait_until
@@ -18,6 +19,16 @@ class Replicas(ClusterCase):
 
     def wait_for(self, cluster, db, command, wanted):
         wait_until(lambda: all(node.ask(*command, db=db) == wanted for node in cluster), PATIENCE, f"{command} is {wanted}", every=0.2)
+
+    def test_each_of_five_nodes_numbers_its_burst_of_increments(self):
+        cluster = self.cluster(5, buckets=BUCKETS[:1], partitions=8)
+        for node in cluster:  # Two of them do not own the key.
+            with contextlib.ExitStack() as stack:
+                clients = [stack.enter_context(node.client()) for _ in range(30)]
+                with ThreadPoolExecutor(len(clients)) as pool:
+                    replies = list(pool.map(lambda x: x.pipeline([("MULTI",), ("INCR", "n"), ("EXPIRE", "n", 600), ("EXEC",)]), clients))
+                self.assertEqual(sorted(x[-1][0] for x in replies), list(range(1, 31)))
+                self.assertEqual(clients[0].call("DEL", "n"), 1)
 
     def test_keys_that_all_nodes_write_at_once_survive_a_kill(self):
         cluster = self.cluster(3, buckets=BUCKETS, partitions=8)

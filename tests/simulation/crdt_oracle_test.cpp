@@ -52,6 +52,19 @@ TEST_F(CrdtOracle, ChecksTheReadTheReplyAndTheDeltaOfAnIncrement) {
   EXPECT_EQ(verdict_on_second(5, 10, clock({1})), "deltas follow the oracle");
 }
 
+TEST_F(CrdtOracle, AReplyMayCountAConcurrentIncrementOnlyAsAWhole) {
+  for (auto reply : {5, 7, 10}) {
+    operations = {};
+    auto first = increment_by_five(1, 5, {}), second = increment_by_five(2, reply, {});
+    first.completed = second.completed;
+    name_total(1, 5);
+    name_total(2, 10);
+    add(first);
+    add(second);
+    EXPECT_EQ(verdict(), reply == 7 ? "replies follow the oracle" : "");
+  }
+}
+
 TEST_F(CrdtOracle, AnIncrementOfUnknownOutcomeCountsAtMostOnce) {
   auto op = increment_by_five(1, 5, {});
   op.result = outcome::unknown;

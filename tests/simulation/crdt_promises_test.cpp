@@ -1,6 +1,8 @@
 #include "apps/simulation/checkers/crdt_promises.hpp"
 
 #include "apps/simulation/workloads/crdt_stories.hpp"
+#include "commands/collections/plain_collection.hpp"
+#include "commands/collections/sorted_set.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "tests/simulation/hand_made.hpp"
 
@@ -77,6 +79,39 @@ TEST_F(CrdtPromises, ARemovalTakesWhatItWasShownAndNothingLater) {
   EXPECT_EQ(verdict_on_read(1030, "2"), "");
   EXPECT_EQ(verdict_on_read(1030, "3"), "removed content stays away");
   EXPECT_EQ(verdict_on_read(1030, ""), "renewed content survives");
+}
+
+TEST_F(CrdtPromises, OfTwoSimultaneousIncrementsOneCountsTheOther) {
+  key = crdt_story::burst;
+  auto verdict_on = [this](int64_t second_reply, replica_id second_replica) {
+    operations = {};
+    auto a = request_at(1000, client_request::kind::amend), b = request_at(1000, client_request::kind::amend);
+    a.completed = b.completed;
+    for (auto [op, text, reply, id] :
+         {std::tuple{a, "incrby 1", int64_t{1}, dot{7, 1}}, {b, "incrby 2", second_reply, dot{second_replica, 2}}}) {
+      op.request.value = crdt_program(key, text);
+      op.values.push_back({protocol::strong::encode(commands::reply::integer(reply))});
+      op.written = id;
+      add(op);
+    }
+    return verdict_on_read(1010, "3");
+  };
+  EXPECT_EQ(verdict_on(3, 7), "");
+  EXPECT_EQ(verdict_on(2, 7), "increments count each other");
+  EXPECT_EQ(verdict_on(2, 8), "");
+}
+
+TEST_F(CrdtPromises, AReadShowsTheBestScoreThatItHasReceived) {
+  key = crdt_story::record;
+  auto with_score = [](double score) {
+    auto stored = commands::sorted_set::stored_score(score);
+    return commands::plain_collection{{{"gt", stored}}}.encode();
+  };
+  write_at(1000, "zadd gt 90 gt");
+  write_at(1010, "zadd gt 50 gt");
+  EXPECT_EQ(verdict_on_read(1020, with_score(90)), "");
+  EXPECT_EQ(verdict_on_read(1020, with_score(50)), "the best score stays");
+  EXPECT_EQ(verdict_on_read(1020, ""), "the best score stays");
 }
 
 } // namespace crema::simulation::crdt_promises_test

@@ -43,6 +43,10 @@ crdt_values assigned_by(const write_record& w) {
   return assigned;
 }
 
+int direction_in(const write_record& w) {
+  return w.delta->cells.empty() ? 0 : w.delta->cells.rbegin()->second.direction;
+}
+
 /// The latest time that any node may have gone by.
 uint64_t latest_time_ms(const evidence& e, const key_model& k, sim_time at) {
   const auto& first = e.operations[k.requests.front()];
@@ -76,6 +80,9 @@ public:
   std::string fault_of_values() const {
     if (auto assigned = assigned_by(w_); assigned != wanted_.assigned)
       return fmt::format("it assigns {} and not {}", show_values(assigned), show_values(wanted_.assigned));
+    for (const auto& [name, x] : w_.delta->cells)
+      if (!is_expiry(name.first) && x.direction != wanted_.direction)
+        return fmt::format("it gives {} the direction {}", item_name(name), x.direction);
     if (auto added = added_by(k_, w_); added != wanted_.added)
       return fmt::format("it adds {} and not {}", show_values(added), show_values(wanted_.added));
     return {};
@@ -104,8 +111,8 @@ public:
           continue;
         if (must_go && !is_removed)
           return "it does not remove " + item_name(name);
-        if (is_removed && !must_go && (!is_seen || is_present) && !may_have_ended(e_, k_, x, w_.at) &&
-            !(is_seen && wanted_.after.members.empty()))
+        if (is_removed && !must_go && !(is_present && is_outdone(name.first, x)) && (!is_seen || is_present) &&
+            !may_have_ended(e_, k_, x, w_.at) && !(is_seen && wanted_.after.members.empty()))
           return (is_seen ? "it removes " : "it removes the concurrent ") + item_name(name);
       }
     return {};
@@ -139,6 +146,12 @@ private:
   static crdt_state::run run_in(const crdt_state& state, const crdt_state::item& name) {
     return value_or(state.runs, name, {});
   }
+  /// True if a score that is written beside a better one makes this cell needless.
+  bool is_outdone(const crdt_slot& slot, const crdt_state::cell& x) const {
+    auto own = wanted_.outranked.find(slot);
+    return own != wanted_.outranked.end() && x.direction == wanted_.direction &&
+           (own->second - x.value) * x.direction >= 0;
+  }
   bool has_to_go(const crdt_state::item& name) const {
     return wanted_.replaces(name.first) || (w_.id.counter != 0 && read_.view.has_other_type(name));
   }
@@ -153,11 +166,16 @@ private:
 /// The state that the request has read is unknown, so its commands may have met any type.
 bool may_have_written(const key_model& k, const operation& op, const write_record& w) {
   auto assigned = assigned_by(w), added = added_by(k, w);
-  for (const auto* type : {"string", "set", "hash", "zset"})
-    if (crdt_effect x{op.request, {{{{type, ""}, 0}}, 0}}; x.reply != "WRONGTYPE" && x.assigned == assigned &&
-                                                           x.added == added &&
-                                                           x.ttl_ms.has_value() == (w.delta->expiry().time != 0))
+  auto direction = direction_in(w);
+  for (const auto* type : {"string", "set", "hash", "zset"}) {
+    crdt_content before{{{{type, ""}, 0}}, 0};
+    if (direction != 0) // It may have written a better score again.
+      before.members = assigned;
+    if (crdt_effect x{op.request, before}; x.reply != "WRONGTYPE" && x.assigned == assigned && x.added == added &&
+                                           x.direction == direction &&
+                                           x.ttl_ms.has_value() == (w.delta->expiry().time != 0))
       return true;
+  }
   return false;
 }
 
@@ -188,7 +206,12 @@ std::string fault_of_delta(const evidence& e, const key_model& k, const crdt_rea
   write_record none;
   none.delta = std::make_shared<crdt_state>();
   auto own = std::find_if(k.writes.begin(), k.writes.end(), [&](const auto& w) { return w.id == read.op.written; });
-  delta_check check{e, k, own != k.writes.end() ? *own : none, read, wanted};
+  const auto& w = own != k.writes.end() ? *own : none;
+  auto chosen = wanted;
+  for (const auto& [slot, score] : assigned_by(w))
+    if (auto named = wanted.outranked.find(slot); named != wanted.outranked.end() && named->second == score)
+      chosen.write_beside(slot);
+  delta_check check{e, k, w, read, chosen};
   for (const auto& fault :
        {check.fault_of_values(), check.fault_of_expiry(), check.fault_of_removals(), check.fault_of_resets()})
     if (!fault.empty())
@@ -211,6 +234,8 @@ void check_unacknowledged_deltas(const evidence& e, const key_model& k, findings
   for (const write_record& w : unmatched) {
     auto by = std::find_if(open.begin(), open.end(),
                            [&](const auto* op) { return op->invoked <= w.at && may_have_written(k, *op, w); });
+    if (by != open.end() && direction_in(w) != 0) // It fits each request with a worse score, so it uses up none.
+      continue;
     if (by != open.end())
       open.erase(by);
     else

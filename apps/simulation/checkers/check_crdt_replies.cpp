@@ -1,6 +1,8 @@
 #include "apps/simulation/checkers/collection_model.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
 #include "apps/simulation/checkers/crdt_promises.hpp"
+#include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "commands/collections/plain_collection.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -128,13 +130,52 @@ private:
     auto effect = is_value ? std::nullopt : std::optional{crdt_effect{op_.request, content}};
     auto told = effect ? text_of_reply(op_) : text_of_read(op_);
     auto wanted = effect ? effect->reply : selected_text(op_.request, content.type(), content, content.members.size());
-    if (told != wanted)
+    if (told != wanted && !(effect && counts_concurrent_increments(state, content, *effect, told)))
       return found("replies follow the oracle",
                    fmt::format("it got {} and not {}, from ({})", told, wanted, state.text()));
     if (auto fault = effect && !op_.is_read() ? fault_of_delta(e_, k_, {op_, context_, state, view}, *effect) : "";
         !fault.empty() && !is_expired_set(state, view))
       return found(wrong_delta, fmt::format("{}, after reading ({})", fault, state.text()));
     return std::nullopt;
+  }
+
+  /// The reply to an increment may also count increments that its read has missed. So may the reads in its transaction.
+  bool counts_concurrent_increments(const crdt_state& state, crdt_content content, const crdt_effect& effect,
+                                    const std::string& told) const {
+    auto words = split(told, ' '), planned = split(effect.reply, ' ');
+    if (effect.added.size() != 1 || words.size() <= effect.count_at.value())
+      return false;
+    auto shown = protocol::to_integer(words[*effect.count_at]), read = protocol::to_integer(planned[*effect.count_at]);
+    const auto& [slot, amount] = *effect.added.begin();
+    if (!shown || !read || !may_be_missed(state, slot, amount, *shown - *read))
+      return false;
+    planned[*effect.count_at] = words[*effect.count_at];
+    content.members[slot] += *shown - *read;
+    return words == planned || told == crdt_effect{op_.request, content}.reply;
+  }
+
+  /// True if later totals of the slot's runs add up to `more`, or if there are too many combinations.
+  bool may_be_missed(const crdt_state& state, const crdt_slot& slot, int64_t own_amount, int64_t more) const {
+    constexpr size_t sums_max = 4096;
+    std::map<crdt_state::item, std::set<int64_t>> gains;
+    for (const auto& w : k_.writes)
+      for (const auto& [name, x] : w.delta->runs) {
+        if (name.first != slot || w.at > op_.completed || w.id != dot{name.second.replica, x.last} ||
+            has_effect(e_, w, context_, op_.completed))
+          continue;
+        auto total = x.newest.value - (w.id == op_.written ? own_amount : 0);
+        auto read = value_or(state.runs, name, {}); // It may have expired, or have been collected.
+        gains[name].insert({0, total - read.newest.value, total - read.reset_total, total - x.reset_total});
+      }
+    std::set<int64_t> sums{0};
+    for (const auto& [name, choices] : gains) {
+      for (auto sum : std::exchange(sums, {}))
+        for (auto gain : choices)
+          sums.insert(sum + gain);
+      if (sums.size() > sums_max)
+        return true;
+    }
+    return sums.count(more) > 0;
   }
 
   /// A SET whose deadline passes while it reads has the effect of DEL.

@@ -1,6 +1,7 @@
 #include "apps/simulation/checkers/crdt_effect.hpp"
 
 #include "apps/simulation/checkers/collection_model.hpp"
+#include "base/text.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/modes/strong/request.hpp"
 
@@ -20,8 +21,16 @@ std::vector<std::vector<std::string>> crdt_commands_of(const client_request& req
 }
 
 crdt_effect::crdt_effect(const client_request& request, crdt_content before) : after(std::move(before)) {
-  for (const auto& args : crdt_commands_of(request))
+  for (const auto& args : crdt_commands_of(request)) {
     reply += (reply.empty() ? "" : " ") + run(args);
+    if (args[0].find("incrby") != std::string::npos)
+      count_at = split(reply, ' ').size() - 1;
+  }
+}
+
+void crdt_effect::write_beside(const crdt_slot& slot) {
+  assigned[slot] = outranked.at(slot);
+  replaced_.erase(slot);
 }
 
 std::string crdt_effect::run(const std::vector<std::string>& args) {
@@ -67,6 +76,16 @@ std::string crdt_effect::run_on_members(const std::string& type, const std::vect
     for (const auto& [slot, score] : crdt_values{after.members})
       if (score <= std::stoll(args[3]))
         replace(slot, std::nullopt);
+  } else if (name == "zadd" && (args[2] == "gt" || args[2] == "lt")) { // Names each member once.
+    direction = args[2] == "gt" ? 1 : -1;
+    for (size_t i = 3; i < args.size(); i += 2) {
+      crdt_slot slot{type, args[i + 1]};
+      auto score = std::stoll(args[i]);
+      auto present = value_or(after.members, slot, score);
+      if ((present - score) * direction > 0)
+        outranked[slot] = std::exchange(score, present);
+      replace(slot, score);
+    }
   } else if (name == "hset" || name == "zadd") {
     size_t member_at = name == "zadd" ? 1 : 0;
     for (size_t i = 2; i < args.size(); i += 2)

@@ -16,10 +16,16 @@ public:
   crdt_effect(const client_request& request, crdt_content before);
   bool replaces(const crdt_slot& slot) const { return replaces_key_ || replaced_.count(slot) > 0; }
 
+  /// A ZADD with GT or LT that leaves a better score may write its own one beside it. Chooses that for the slot.
+  void write_beside(const crdt_slot& slot);
+
   std::string reply; ///< In the form of flat_text().
   crdt_content after;
   crdt_values assigned, added;
-  std::optional<int64_t> ttl_ms; ///< Nothing: the expiry is not written. 0: the key is made persistent.
+  crdt_values outranked;          ///< The scores of ZADD with GT or LT that were not better than the present ones.
+  int direction = 0;              ///< As in crdt_state::cell.
+  std::optional<size_t> count_at; ///< The position of the last increment's reply among the words of `reply`.
+  std::optional<int64_t> ttl_ms;  ///< Nothing: the expiry is not written. 0: the key is made persistent.
 
 private:
   std::string run(const std::vector<std::string>& args);

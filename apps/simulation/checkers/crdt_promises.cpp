@@ -18,10 +18,16 @@ namespace {
 
 constexpr uint64_t no_deadline = UINT64_MAX;
 
+bool adds_registers(const commands::hyperloglog_sketch& to, std::string_view sketch) {
+  auto both = to;
+  return !both.merge(sketch) || !both.has_registers_of(to);
+}
+
 /// A write that may have happened.
 struct story_write {
   const operation* op;
   std::string adds;                   ///< Its own field, element, or bit of the counter.
+  bool merges = false;                ///< `adds` is a sketch with its element.
   std::optional<std::string> removes; ///< A field, or empty for the key.
   int64_t removed = 0;                ///< The reply of HDEL, or the counter that DEL was shown.
   uint64_t earliest = 0, latest = 0;  ///< The bounds of the deadline that it sets. 0: it sets none.
@@ -45,11 +51,18 @@ struct story_write {
         removed = protocol::to_integer(replies.front()).value_or(0);
       } else if (args[0] != "get") {
         adds = args[2];
+        merges = args[0] == "pfmerge";
       }
     }
   }
   bool precedes(const story_write& x) const { return op->acknowledged() && op->completed < x.op->invoked; }
 };
+
+bool is_received(const evidence& e, const operation& op, const operation& write) {
+  vnode_id vnode{op.request.bucket, protocol::partition_of(op.request.key, e.cluster.partitions)};
+  return op.result == outcome::ok && !op.has_wider_context && write.acknowledged() &&
+         op.context.contains(write.written) && e.closed.count({vnode, write.written}) == 0;
+}
 
 class promise_check {
 public:
@@ -85,11 +98,7 @@ public:
 private:
   bool is_counter() const { return is_key_of(read_.request.key, crdt_story::limiter); }
 
-  bool has_received(const operation& op, const story_write& w) const {
-    vnode_id vnode{op.request.bucket, protocol::partition_of(op.request.key, e_.cluster.partitions)};
-    return op.result == outcome::ok && !op.has_wider_context && w.op->acknowledged() &&
-           op.context.contains(w.op->written) && e_.closed.count({vnode, w.op->written}) == 0;
-  }
+  bool has_received(const operation& op, const story_write& w) const { return is_received(e_, op, *w.op); }
 
   bool is_shown(const story_write& x) const {
     if (read_.values.empty())
@@ -99,7 +108,7 @@ private:
       return (std::stoll(value) & std::stoll(x.adds)) != 0;
     if (is_key_of(read_.request.key, crdt_story::sketch)) {
       commands::hyperloglog_sketch all;
-      return all.merge(value) && !all.add(x.adds);
+      return all.merge(value) && !(x.merges ? adds_registers(all, x.adds) : all.add(x.adds));
     }
     auto fields = commands::plain_collection::decode(value).members;
     return any_of(fields, [&x](const auto& field) { return field.name == x.adds; });
@@ -174,10 +183,51 @@ private:
   std::vector<story_write> writes_, expiries_;
 };
 
+void check_burst(const evidence& e, const key_model& k, findings& out) {
+  auto bit_of = [](const operation& op) { return std::stoll(crdt_commands_of(op.request).front().at(2)); };
+  auto counts = [&](const operation& a, const operation& b) {
+    auto reply = protocol::strong::decode_reply(a.values.at(0).value).value_or(commands::reply{});
+    return ((reply.items.empty() ? reply : reply.items.front()).number & bit_of(b)) != 0;
+  };
+  for (auto i : k.requests)
+    for (auto j : k.requests)
+      if (const auto& a = e.operations[i], &b = e.operations[j];
+          i < j && a.acknowledged() && b.acknowledged() && a.node == b.node && a.written.replica == b.written.replica &&
+          a.completed >= b.invoked && !counts(a, b) && !counts(b, a))
+        out.push_back(
+            {"increments count each other",
+             fmt::format("{}: neither reply counts the other: {}", describe(a, e.cluster), describe(b, e.cluster)),
+             std::max(a.completed, b.completed)});
+}
+
+/// The member `gt` gets only ZADD GT, and the member `lt` only ZADD LT.
+void check_record(const evidence& e, const key_model& k, const operation& read, findings& out) {
+  crdt_values shown;
+  if (!read.values.empty())
+    for (const auto& x : commands::plain_collection::decode(read.values.front().value).members)
+      shown[{"zset", std::string{x.name}}] = crdt_number("zset", x.value);
+  for (auto i : k.requests) {
+    if (!is_received(e, read, e.operations[i]))
+      continue;
+    crdt_effect write{e.operations[i].request, {}};
+    for (const auto& [slot, score] : write.assigned)
+      if (shown.count(slot) == 0 || (score - shown[slot]) * write.direction > 0)
+        out.push_back({"the best score stays",
+                       fmt::format("{}: it shows {} after {}", describe(read, e.cluster), show_values(shown),
+                                   describe(e.operations[i], e.cluster)),
+                       read.completed});
+  }
+}
+
 } // namespace
 
 void check_crdt_promises(const evidence& e, const model& m, findings& out) {
   for (const auto& [where, k] : m.keys()) {
+    if (is_key_of(k.key, crdt_story::burst))
+      check_burst(e, k, out);
+    for (auto i : k.requests)
+      if (const auto& op = e.operations[i]; is_key_of(k.key, crdt_story::record) && op.is_read())
+        check_record(e, k, op, out);
     if (!is_key_of(k.key, crdt_story::cart) && !is_key_of(k.key, crdt_story::limiter) &&
         !is_key_of(k.key, crdt_story::sketch))
       continue;

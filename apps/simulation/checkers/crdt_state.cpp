@@ -15,6 +15,14 @@ int64_t crdt_number(std::string_view type, std::string_view value) {
                           : protocol::to_integer(value).value_or(0);
 }
 
+namespace {
+
+int direction_of(commands::score_bound x) {
+  return x == commands::score_bound::at_least ? 1 : x == commands::score_bound::at_most ? -1 : 0;
+}
+
+} // namespace
+
 std::string show_values(const crdt_values& values) {
   std::string text;
   for (const auto& [slot, value] : values)
@@ -40,7 +48,7 @@ std::optional<crdt_state> crdt_state::decode(std::string_view bytes) {
       slot.second = std::to_string(convergent::since_in(in.slot().name));
     in.decode(content);
     for (const auto& c : content.cells)
-      x.cells[{slot, c.id}] = {c.time, c.born_ms, crdt_number(slot.first, c.value), copy_of(c)};
+      x.cells[{slot, c.id}] = {c.time, c.born_ms, crdt_number(slot.first, c.value), copy_of(c), direction_of(c.bound)};
     for (const auto& r : content.runs)
       x.runs[{slot, r.id}] = {r.last.counter,
                               r.reset.counter,
@@ -67,7 +75,11 @@ std::string crdt_state::text() const {
   auto until = [](const cell& x) { return x.copy.second != 0 ? fmt::format(" until {}", x.copy.second) : ""; };
   std::string all;
   for (const auto& [at, x] : cells)
-    all += fmt::format("[{} {} = {} by {}{}]", at.first.first, at.first.second, x.value, show(at.second), until(x));
+    all += fmt::format("[{} {} {}= {} by {}{}]", at.first.first, at.first.second,
+                       x.direction > 0   ? ">"
+                       : x.direction < 0 ? "<"
+                                         : "",
+                       x.value, show(at.second), until(x));
   for (const auto& [at, x] : runs)
     if (x.is_live())
       all += fmt::format("[{} {} + {} - {} by {}-{}{}]", at.first.first, at.first.second, x.newest.value, x.reset_total,

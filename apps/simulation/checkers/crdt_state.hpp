@@ -25,6 +25,7 @@ struct crdt_state {
     uint64_t born_ms = 0;
     int64_t value = 0;
     std::pair<timestamp, int64_t> copy{}; ///< The stamp and deadline of the expiry that its writer saw.
+    int direction = 0;                    ///< 1 for ZADD GT, and -1 for ZADD LT.
   };
   struct run {
     uint64_t last = 0, reset = 0; ///< The counters of two increments.

@@ -23,10 +23,10 @@ std::set<int64_t> written_deadlines(const crdt_state& state) {
 
 crdt_view::crdt_view(const crdt_state& state, std::set<crdt_state::item> expired, int64_t deadline)
     : expired_(std::move(expired)) {
-  std::map<std::tuple<timestamp, dot, crdt_slot>, std::optional<int64_t>> by_age; // Runs have no value here.
+  std::map<std::tuple<timestamp, dot, crdt_slot>, std::optional<crdt_state::cell>> by_age; // Runs have no cell.
   for (const auto& [at, x] : state.cells)
     if (!is_expiry(at.first) && expired_.count(at) == 0)
-      by_age[{x.time, at.second, at.first}] = x.value;
+      by_age[{x.time, at.second, at.first}] = x;
   for (const auto& [at, x] : state.runs)
     if (x.is_live() && expired_.count(at) == 0)
       by_age.try_emplace({x.newest.time, {at.second.replica, x.last}, at.first});
@@ -37,9 +37,12 @@ crdt_view::crdt_view(const crdt_state& state, std::set<crdt_state::item> expired
     for (auto x = by_age.lower_bound({newest, {}, {}}); x != by_age.end(); ++x)
       type_ = std::get<crdt_slot>(x->first).first == type ? type : type_;
   content_.deadline = deadline;
-  for (const auto& [age, value] : by_age)
-    if (const auto& slot = std::get<crdt_slot>(age); value && slot.first == type_)
-      content_.members[slot] = *value;
+  for (auto is_bound : {false, true}) // ZADD GT and LT take effect after the other writes.
+    for (const auto& [age, x] : by_age)
+      if (const auto& slot = std::get<crdt_slot>(age); x && slot.first == type_ && (x->direction != 0) == is_bound)
+        if (auto& shown = content_.members.try_emplace(slot, x->value).first->second;
+            (x->value - shown) * x->direction >= 0)
+          shown = x->value;
   for (const auto& [at, x] : state.runs)
     if (x.is_live() && at.first.first == type_ && expired_.count(at) == 0)
       content_.members[at.first] += x.newest.value - x.reset_total;

@@ -20,6 +20,8 @@ constexpr std::string_view crdt_mixes[] = {
     "hincrby M N,hincrby M N,hdel M M",
     "zadd N M,zincrby N M,zincrby N M,zrem M,zremrangebyscore -inf 0,pexpire T",
     "zadd N M N M N M,zadd N M N M,zincrby N M;zrank M,zremrangebyrank 0 0,zrem M;zrange 0 1",
+    "zadd gt N M,zadd gt N a N b,zadd gt N M,zadd lt N M,zadd N M,zincrby N M,zrem M,pexpire T",
+    "zadd gt N M,zadd gt N a N b N c,zadd gt N M;zrank M,zadd gt N M,zrem M,del",
     "set,incrby N,sadd M,srem M M,hset M N,hincrby M N,hdel M M,zadd N M,del,del,del;hset M N,pexpire T",
 };
 
@@ -32,7 +34,10 @@ crdt_clients::crdt_clients(world& w, history& h, random_stream random, const wor
   for (size_t i = 0; i < opts.clients; ++i)
     clients_.emplace_back(w, h, opts.clients + i, random_, opts.acknowledged);
   for (auto count = random_.between(1, 3); count > 0; --count)
-    mixes_.push_back(random_.below(std::size(crdt_mixes)));
+    if (auto mix = random_.below(std::size(crdt_mixes)); may_bound_scores(w) || crdt_mixes[mix].find("zadd gt") != 0)
+      mixes_.push_back(mix);
+    else
+      mixes_.push_back(0);
 }
 
 void crdt_clients::start() {

@@ -4,6 +4,7 @@
 #include "apps/simulation/checkers/crdt_state.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "base/text.hpp"
+#include "commands/hyperloglog_sketch.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
@@ -24,17 +25,24 @@ std::string crdt_program(const std::string& key, std::string_view text) {
     auto words = split(command, ' ');
     auto& args = all.commands.emplace_back(words.begin(), words.end());
     args.insert(args.begin() + 1, key);
+    if (commands::hyperloglog_sketch source; args[0] == "pfmerge" && source.add(args[2]))
+      args[2] = source.encode();
   }
   all.transaction = all.commands.size() > 1;
   return protocol::strong::encode(all);
 }
 
+bool may_bound_scores(const world& w) { return !w.mixes_versions(); }
+
 std::optional<std::string> crdt_stories::begin(bucket_id bucket) {
-  using crdt_story::cart, crdt_story::limiter, crdt_story::sketch;
-  constexpr std::string_view plots[] = {cart, cart, cart, cart, limiter, limiter, limiter, sketch, "resets"};
+  using crdt_story::cart, crdt_story::limiter, crdt_story::sketch, crdt_story::burst, crdt_story::record;
+  constexpr std::string_view plots[] = {cart,    cart,   cart,  cart,   limiter, limiter,
+                                        limiter, sketch, burst, record, "resets"};
   if (!all_use_periods())
     return std::nullopt;
   auto plot = plots[random_.below(std::size(plots))];
+  if (plot == record && !may_bound_scores(w_))
+    return std::nullopt;
   auto& s = stories_.emplace_back(
       story{bucket, fmt::format("{}{}", plot, stories_.size()), random_.between(100, 3000), new_client()});
   if (plot == cart)
@@ -42,8 +50,10 @@ std::optional<std::string> crdt_stories::begin(bucket_id bucket) {
       renew(s, random_.below(6));
       invite_visitors(s);
     });
-  else if (plot == limiter || plot == sketch)
+  else if (plot == limiter || plot == sketch || plot == record)
     invite_visitors(s);
+  else if (plot == burst)
+    send_burst(s);
   else
     count_and_reset(s);
   return s.key;
@@ -100,7 +110,9 @@ void crdt_stories::invite_visitors(const story& s) {
 
 std::string crdt_stories::visit(const story& s, uint64_t number) {
   if (is_key_of(s.key, crdt_story::sketch))
-    return fmt::format("pfadd e{}", number);
+    return fmt::format("{} e{}", random_.one_in(3) ? "pfmerge" : "pfadd", number);
+  if (is_key_of(s.key, crdt_story::record))
+    return fmt::format("zadd {0} {1} {0}", random_.one_in(2) ? "gt" : "lt", random_.below(1000));
   if (is_key_of(s.key, crdt_story::cart))
     return random_.one_in(4) ? fmt::format("hdel f{}", random_.below(number + 1))
                              : fmt::format("{} f{} 1;pexpiretime", random_.one_in(2) ? "hset" : "hincrby", number);
@@ -108,6 +120,20 @@ std::string crdt_stories::visit(const story& s, uint64_t number) {
   if (random_.one_in(3))
     return random_.one_in(2) ? "get;del" : expire;
   return fmt::format("incrby {};{}", uint64_t{1} << number, random_.one_in(4) ? expire : "pexpiretime");
+}
+
+void crdt_stories::send_burst(const story& s) {
+  constexpr uint64_t visitors = 16;
+  auto members = w_.members();
+  auto busy = members[random_.below(members.size())];
+  for (uint64_t i = 0; i < visitors; ++i)
+    w_.after(std::chrono::microseconds{random_.below(2000)}, [this, &s, i, busy] {
+      auto& client = new_client();
+      if (!random_.one_in(3))
+        client.use(busy);
+      send(client, s, fmt::format("incrby {}{}", uint64_t{1} << i, random_.one_in(3) ? ";pexpiretime" : ""),
+           [](const client_reply*) {});
+    });
 }
 
 /// The story ends at the first request that fails.

@@ -3,7 +3,9 @@
 //
 //   cart     one client slides the expiry, and visitors add and remove fields of their own
 //   limiter  visitors add a bit of their own, set the expiry, and delete the key
-//   sketch   visitors add elements to a HyperLogLog
+//   sketch   visitors add or merge elements into a HyperLogLog
+//   burst    visitors add a bit of their own at the same time, many of them at one node
+//   record   visitors raise one score with ZADD GT, and lower another with ZADD LT
 //   resets   one client increments and deletes a counter many times, and the replicas must stay small
 #pragma once
 
@@ -16,6 +18,9 @@ namespace crema::simulation {
 
 /// Encodes commands without their key, such as "incrby 1;pexpire 50". Several are a transaction.
 std::string crdt_program(const std::string& key, std::string_view text);
+
+/// False if nodes go back to older releases, which the first ZADD with GT or LT would rule out.
+bool may_bound_scores(const world& w);
 
 class crdt_stories {
 public:
@@ -43,6 +48,7 @@ private:
   void renew(story& s, uint64_t times);
   void invite_visitors(const story& s);
   std::string visit(const story& s, uint64_t number);
+  void send_burst(const story& s);
   void count_and_reset(story& s);
   void check_size(const story& s);
 

@@ -32,10 +32,10 @@ INSTANTIATE_TEST_SUITE_P(, ConvergentRules, testing::Bool(),
 
 /// Deltas, and stored and expanded objects, of one random history.
 std::vector<std::string> random_objects(std::mt19937& random, bool with_periods) {
-  static const std::vector<std::string> lines{"incr",        "decrby 7", "incrbyfloat 0.1", "set 5",    "del",
-                                              "sadd a b",    "srem a",   "sadd c",          "hset a 1", "hincrby a 2",
-                                              "hincrby b 3", "hdel a",   "zincrby 0.3 a",   "zadd 1 a", "pfadd x",
-                                              "pexpire 3",   "persist",  "set 1, incr"};
+  static const std::vector<std::string> lines{
+      "incr",    "decrby 7",  "incrbyfloat 0.1", "set 5",       "del",         "sadd a b",      "srem a",
+      "sadd c",  "hset a 1",  "hincrby a 2",     "hincrby b 3", "hdel a",      "zincrby 0.3 a", "zadd 1 a",
+      "pfadd x", "pexpire 3", "persist",         "set 1, incr", "zadd gt 0 a", "zadd lt 2 a"};
   one_key k{with_periods};
   std::vector<std::string> objects;
   for (int i = 0; i < 30; ++i, ++k.now_ms) {

@@ -63,7 +63,8 @@ private:
 /// Each # becomes a digit.
 const std::array<std::vector<std::string>, 4> forms{
     {{"zadd # a# # b# # c#", "zincrby # a#", "zincrby 0.# b#", "zrem a# b#", "zrevrange 0 # withscores", "zrank a#",
-      "zremrangebyrank 0 0", "zremrangebyscore # #", "zcount # 9", "zcard", "zscore a#"},
+      "zremrangebyrank 0 0", "zremrangebyscore # #", "zcount # 9", "zcard", "zscore a#", "zadd gt # a# # b#",
+      "zadd lt ch # a#"},
      {"hset a# # b# # c# #", "hincrby a# #", "hdel a# b#", "hmget a# b#", "hlen"},
      {"sadd 1# 2# 3#", "srem 1# 2#", "sismember 1#", "scard", "sort"},
      {"pexpire #", "pexpire 1#", "pexpire 4#", "persist", "pttl", "type", "del", "incr", "srem 1#"}}};

@@ -10,6 +10,7 @@
 #include "storage/memory_store.hpp"
 #include "tests/actors/coordinator/recording_port.hpp"
 #include "tests/actors/modes/causal/causal_env.hpp"
+#include "tests/protocol/convergent/command_lines.hpp"
 
 #include <gtest/gtest.h>
 
@@ -27,8 +28,10 @@ constexpr uint64_t start_ms = 1'700'000'000'000;
 constexpr timestamp far_horizon = from_micros((start_ms + 60'000) * 1000);
 
 struct owner {
-  owner(const env_ptr& env, replica_id self) : replica(env, store, self, 0, 1, {}), table(env, port, {}) {}
+  owner(const env_ptr& of_node, replica_id self)
+      : env(of_node), replica(env, store, self, 0, 1, {}), table(env, port, {}) {}
 
+  env_ptr env;
   std::shared_ptr<storage::store> store = storage::open_memory(storage::make_memory_disk());
   shard replica;
   recording_port port;
@@ -80,8 +83,13 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
       for (const auto& [to, ops] : batches)
         for (auto& a : handle(to_index(to), ops))
           x.table.on_answer(to, std::move(a), now);
-      for (const auto& wanted : std::exchange(x.port.repairs, {}))
-        catch_up(to_index(wanted.stale), to_index(wanted.source));
+      for (const auto& wanted : std::exchange(x.port.repairs, {})) {
+        auto is_done = unrepairable.count(to_index(wanted.stale)) == 0;
+        if (is_done)
+          catch_up(to_index(wanted.stale), to_index(wanted.source));
+        if (wanted.request != 0)
+          x.table.on_repaired({wanted.request, wanted.stale, wanted.source, is_done}, now);
+      }
     }
   }
   void deliver() {
@@ -116,6 +124,21 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
     EXPECT_EQ(r.status, errc::ok) << r.error;
     return protocol::strong::decode_reply(r.values.at(0).value).value().number;
   }
+  /// Several commands are a transaction.
+  void begin_all(size_t at, const std::string& line) {
+    auto all = convergent::commands_in(line);
+    client_request r;
+    r.what = client_request::kind::amend;
+    r.value = protocol::strong::encode(protocol::strong::request{all, all.size() > 1, {}});
+    submit(at, std::move(r));
+  }
+  std::multiset<std::string> replies_of(size_t at) {
+    deliver();
+    std::multiset<std::string> all;
+    for (const auto& r : std::exchange(owners[at].port.replies, {}))
+      all.insert(convergent::text_of(protocol::strong::decode_reply(r.values.at(0).value).value()));
+    return all;
+  }
   void catch_up(size_t to, size_t from) {
     auto request = page_request{}.about(1, here);
     auto theirs = owners[to].replica.clock_of(here);
@@ -145,6 +168,7 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
   answer_fn nobody = [](size_t, const replica_answer&) {};
   std::deque<owner> owners;
   std::set<size_t> deaf; // Deltas for these owners go to `withheld`.
+  std::set<size_t> unrepairable;
   std::vector<replica_op> withheld;
   size_t bytes = 0, cleanings = 0;
 };
@@ -163,6 +187,114 @@ TEST_P(ConvergentBucket, CountsIncrementsThatShareABatchWithoutGrowing) {
   for (size_t at = 0; at < 3; ++at)
     EXPECT_EQ(value(at), "60");
   EXPECT_LE(sizes.back(), sizes.front());
+}
+
+TEST_P(ConvergentBucket, GivesEachIncrementOfABurstItsOwnReply) {
+  const std::pair<const char*, std::multiset<std::string>> bursts[] = {
+      {"incr", {"1", "2", "3"}},
+      {"decrby 2", {"-2", "-4", "-6"}},
+      {"incrbyfloat 0.5", {"0.5", "1", "1.5"}},
+      {"zincrby 2 a", {"2", "4", "6"}},
+      {"incr, expire 60", {"1 1", "2 1", "3 1"}},
+      {"hdel old, hincrby a 1, hincrby a 1, hget a", {"0 1 2 2", "0 3 4 4", "0 5 6 6"}},
+      {"get, set 0, incr", {"OK 1", "OK 1", "OK 1"}},
+      {"incrby 9223372036854775807", {"9223372036854775807", "9223372036854775807", "9223372036854775807"}}};
+  for (const auto* mode : {"eventual", "causal"})
+    for (const auto& [line, replies] : bursts) {
+      owners.clear();
+      start(mode, 2, 2);
+      for (int i = 0; i < 3; ++i)
+        begin_all(0, line);
+      for (int round_trip = 0; round_trip < 3; ++round_trip) // The read, the dot and the delta.
+        exchange();
+      EXPECT_EQ(owners[0].port.replies.size(), 3U);
+      EXPECT_EQ(replies_of(0), replies) << mode << ": " << line;
+    }
+}
+
+TEST_P(ConvergentBucket, CountsABurstOnALargeKey) {
+  start("eventual", 2, 2);
+  begin_all(0, "hset" + convergent::numbers(1000));
+  replies_of(0);
+  for (int i = 0; i < 3; ++i)
+    begin_all(0, "hincrby new 1, hlen");
+  EXPECT_EQ(replies_of(0), (std::multiset<std::string>{"1 501", "2 501", "3 501"}));
+}
+
+TEST_P(ConvergentBucket, KeepsCountingAnIncrementThatOnlyAnEarlierReadHasSeen) {
+  start("eventual", 2, 1);
+  deaf = {0, 1, 2};
+  EXPECT_EQ(run(1, {"INCR", "k"}), 1);
+  EXPECT_EQ(run(0, {"INCR", "k"}), 2) << "the dot source lacks what the quorum has read";
+  owners[0].table.on_node(node_id{1}, false, "lost");
+  EXPECT_EQ(run(0, {"INCR", "k"}), 3);
+  owners[0].table.on_node(node_id{1}, true, "heard");
+  deaf.clear();
+  run(0, {"DEL", "k"});
+  EXPECT_EQ(run(0, {"INCR", "k"}), 1);
+}
+
+TEST_P(ConvergentBucket, MakesASessionDependOnWhatTheCountedIncrementsHadSeen) {
+  start("causal", 1, 1);
+  protocol::past post;
+  post.add(elsewhere, "post", {9, 1}, from_micros(start_ms * 1000));
+  client_request first;
+  first.what = client_request::kind::amend;
+  first.value = protocol::strong::encode_command(command{"INCR", "k"});
+  first.seen.past = post.encode();
+  submit(0, first);
+  begin(0, {"INCR", "k"});
+  deliver();
+  const auto& second = owners[0].port.replies.at(1);
+  EXPECT_EQ(protocol::strong::decode_reply(second.values.at(0).value).value().number, 2);
+  EXPECT_TRUE(protocol::past::decode(second.past).value().of_partition(elsewhere).contains({9, 1}));
+}
+
+TEST_P(ConvergentBucket, RepairsOnlyTheMissingScoresInTheForeground) {
+  start("eventual", 2, 1);
+  begin_all(0, "zadd" + convergent::numbers(4000));
+  reply_of(0);
+  auto best = [this](size_t at) {
+    client_request r;
+    auto query = protocol::strong::encode_command(command{"ZREVRANGE", "k", "0", "0"});
+    r.value = convergent::selection{{}, false, false, false, query}.encode();
+    r.repair = protocol::read_repair::foreground;
+    submit(at, r);
+    auto reply = reply_of(at);
+    EXPECT_EQ(reply.status, errc::ok) << reply.error;
+    return reply.values.at(0);
+  };
+  auto holders = [this](size_t writes) {
+    return count_if(std::array{0, 1, 2}, [&](int i) { return clock(i).size() == writes; });
+  };
+  deaf = {0, 1, 2};
+  run(0, {"ZADD", "k", "5000", "ann"});
+  bytes = 0;
+  auto shown = best(0);
+  EXPECT_EQ(holders(2), 2);
+  if (!GetParam())
+    return; // Release 0.4 has no large keys.
+  EXPECT_EQ(convergent::text_of(protocol::strong::decode_reply(shown.value).value()), "ann");
+  EXPECT_LT(bytes, 2000U);
+
+  run(0, {"ZADD", "k", "6000", "bob"});
+  unrepairable = {1};
+  bytes = 0;
+  EXPECT_EQ(convergent::text_of(protocol::strong::decode_reply(best(0).value).value()), "bob");
+  EXPECT_EQ(clock(2).size(), 3U) << "another owner takes the place of the one that cannot be repaired";
+  EXPECT_LT(bytes, 4000U);
+}
+
+TEST_P(ConvergentBucket, RefusesABoundedScoreWhileAMemberMayBeTooOld) {
+  start("eventual", 2, 2);
+  auto& gate = owners[0].env->shared.write().formats.at(protocol::stored_format::score_bounds);
+  gate.set({commands::collection_support::refused, "n3"});
+  begin(0, {"ZADD", "k", "GT", "1", "a"});
+  EXPECT_EQ(reply_of(0).status, errc::unknown_version);
+  EXPECT_EQ(stored(0), "");
+  gate.set({commands::collection_support::refused}); // A minority of upgraded members.
+  EXPECT_EQ(run(0, {"ZADD", "k", "GT", "1", "a"}), 1);
+  EXPECT_TRUE(gate.wanted);
 }
 
 TEST_P(ConvergentBucket, CountsRepeatedAndReorderedDeltasOnce) {
