@@ -59,12 +59,12 @@ class sketch_union final : public write_of_reads {
 public:
   sketch_union(const protocol::bucket& bucket, std::string_view key) : write_(convergent_request(bucket, key, {})) {}
 
-  result<void> add(const client_value& value) override {
-    if (value.type != 0)
-      return commands::wrong_type();
-    return sketch_.merge(value.value);
+  void add(const client_value& value) override {
+    if (merged_)
+      merged_ = value.type != 0 ? result<void>{commands::wrong_type()} : sketch_.merge(value.value);
   }
-  client_request request() override {
+  result<client_request> request() override {
+    CREMA_CHECK(merged_);
     auto encoded = sketch_.encode();
     write_.value =
         protocol::strong::encode_command(commands::argument_views{commands::merge_of_sketch, write_.key, encoded});
@@ -74,6 +74,7 @@ public:
 private:
   client_request write_;
   commands::hyperloglog_sketch sketch_;
+  result<void> merged_; // Keeps the first error.
 };
 
 result<void> merge_sources(call& c, std::string_view key) {

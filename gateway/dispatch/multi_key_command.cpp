@@ -180,10 +180,8 @@ public:
     if (outstanding_ > 0)
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
-    if (done.reply.status == errc::ok && last_write_) {
-      done.requests.send({done.sequence, last_write_part}, last_write_->request(), true);
-      return false;
-    }
+    if (done.reply.status == errc::ok && last_write_)
+      return send_last_write(done);
     if (done.reply.status == errc::ok && reads() && !done.command.spec->has(flag::returns_values))
       return run_command(done);
     write(done);
@@ -222,6 +220,17 @@ private:
     }
   }
 
+  /// @returns true if the command has failed instead.
+  bool send_last_write(completion& done) {
+    auto request = last_write_->request();
+    if (!request) {
+      done.out.error(request.error().text);
+      return true;
+    }
+    done.requests.send({done.sequence, last_write_part}, std::move(*request), true);
+    return false;
+  }
+
   /// As run_on_values(). With very many arguments, even unpacking them is left to the other thread.
   bool run_command(completion& done) {
     if (args_.size() <= arguments_locked_max)
@@ -257,10 +266,8 @@ private:
       return note_failure(part, reply.to_failure());
     ++succeeded_;
     existed_ += reply.existed ? 1 : 0;
-    if (last_write_ && !reply.values.empty()) {
-      if (auto added = last_write_->add(reply.values.front()); !added)
-        note_failure(part, std::move(added.error()));
-    }
+    if (last_write_ && !reply.values.empty())
+      last_write_->add(reply.values.front());
     if (values_.empty() || last_write_)
       return;
     auto& value = values_[keys_[part]]; // A repeated read may return another value.

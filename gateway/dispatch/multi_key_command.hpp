@@ -16,9 +16,9 @@ class write_of_reads {
 public:
   virtual ~write_of_reads() = default;
   /// Receives each value that exists, in any order. A causal session may read a key more than once.
-  virtual result<void> add(const client_value& value) = 0;
-  /// A request whose reply is the encoded reply to the command.
-  virtual client_request request() = 0;
+  virtual void add(const client_value& value) = 0;
+  /// A request whose reply is the encoded reply to the command. The text of a failure is the error reply.
+  virtual result<client_request> request() = 0;
 };
 /// Reads each key but the first, and then sends the write.
 result<void> write_after_reads(call& c, client_request each, std::unique_ptr<write_of_reads> write);
