@@ -57,34 +57,32 @@ std::variant<range_parameters, problem> read_range_parameters(const target& wher
   if (!keys)
     return make_problem("bad_parameter", keys.error().text);
   all.query.keys = std::move(*keys);
-  all.query.with_contexts = bucket.conflict == conflict_rule::siblings && has_quorums;
+  all.query.with_contexts = bucket.conflict == conflict_rule::siblings;
   return all;
 }
 
-/// The entity tag that a GET of the key would have.
-std::string etag_of_item(const protocol::range_item& x, const protocol::bucket& bucket, uint32_t partitions) {
+nlohmann::ordered_json range_item_json(const protocol::range_item& x, const protocol::bucket& bucket,
+                                       const resp::environment& env) {
+  auto has_siblings = bucket.conflict == conflict_rule::siblings;
   client_reply read;
   for (const auto& value : x.values)
     read.values.push_back({std::string{value.bytes}, value.expires_at, value.time});
-  read.context = protocol::dot_clock::decode(x.context).value_or(protocol::dot_clock{});
-  key_operation what;
-  what.key = x.key;
-  return result_of(bucket, partitions, what, std::move(read)).etag;
-}
-
-nlohmann::ordered_json range_item_json(const protocol::range_item& x, uint64_t now_ms) {
-  auto put_value = [&](nlohmann::ordered_json& to, const protocol::range_value& value) {
-    if (x.type == 0)
-      put_bytes(to, "value", value.bytes);
-    else
-      to["type"] = commands::type_name(static_cast<commands::value_type>(x.type));
-    if (value.expires_at != 0)
-      to["ttl_ms"] = protocol::time_left(value.expires_at, now_ms);
-  };
   nlohmann::ordered_json row;
   put_bytes(row, "key", x.key);
-  for (const auto& value : x.values)
-    put_value(x.values.size() == 1 ? row : row["siblings"].emplace_back(), value);
+  if (read.values.size() == 1)
+    put_value(row, read.values.front(), has_siblings, env.cluster_ms());
+  else
+    row["siblings"] = siblings_json(read.values, env.cluster_ms());
+  if (x.type != 0) {
+    row.erase("value");
+    row["type"] = commands::type_name(static_cast<commands::value_type>(x.type));
+  }
+  if (has_siblings) { // The entity tag is that of a GET.
+    read.context = protocol::dot_clock::decode(x.context).value_or(protocol::dot_clock{});
+    key_operation what;
+    what.key = x.key;
+    row["etag"] = result_of(bucket, env.opts().partitions, what, std::move(read)).etag;
+  }
   return row;
 }
 
@@ -96,13 +94,7 @@ response range_response(const request& asked, const client_reply& reply, const p
   if (!page)
     return refuse(asked, make_problem("failed", page.error().text));
   nlohmann::ordered_json body{{"items", nlohmann::ordered_json::array()}, {"next", nullptr}};
-  auto& items = body["items"];
-  auto now_ms = env.cluster_ms();
-  page->for_each([&](const protocol::range_item& x) {
-    auto& row = items.emplace_back(range_item_json(x, now_ms));
-    if (query.with_contexts)
-      row["etag"] = etag_of_item(x, bucket, env.opts().partitions);
-  });
+  page->for_each([&](const protocol::range_item& x) { body["items"].push_back(range_item_json(x, bucket, env)); });
   if (!page->ended_at().empty())
     body["next"] = protocol::range_cursor(page->ended_at(), query.keys.reverse);
   return make_response(asked, status::ok, "application/json", exact_json_text(body) + "\n");

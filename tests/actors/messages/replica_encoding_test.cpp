@@ -132,6 +132,8 @@ TEST(ReplicaEncoding, OperationsHaveTheBytesOfEveryRelease) {
       {sample(op::kind::probe), {{30, "0a0102ac02016b04000000000000000506"}}},
       {sample(op::kind::piece), {{30, "0b0102ac02016b0164"}}},
       {sample(op::kind::round_read), {{31, "0c0102ac02016b0164"}}},
+      {sample(op::kind::range), {{32, "0d0102ac02016b0164"}}},
+      {sample(op::kind::range, &op::has_context), {{32, "2d0102ac02016b0164016301700906"}}},
   });
 }
 
@@ -168,6 +170,8 @@ TEST(ReplicaEncoding, AnswersHaveTheBytesOfEveryRelease) {
       {sample(answer::kind::progress, &answer::durable), {{30, "870106"}}},
       {sample(answer::kind::progress, &answer::is_long), {{30, "170106"}}},
       {sample(answer::kind::piece), {{30, "08010164"}}},
+      {sample(answer::kind::page), {{32, "090107000000000000000164"}}},
+      {sample(answer::kind::page, &answer::sole_source, 9), {{32, "1901090000000000000007000000000000000164"}}},
   });
 }
 
