@@ -152,22 +152,20 @@ bool page_join::join_objects() {
   return true;
 }
 
-std::vector<std::pair<size_t, size_t>> page_join::repairs() const {
-  std::vector<std::pair<size_t, size_t>> pairs;
-  if (object_.empty() || all_of(copies_, [this](std::string_view x) { return x == object_; }))
-    return pairs;
-  const auto& any = replicas_.front();
-  for (size_t stale = 0; stale < copies_.size(); ++stale) {
-    std::string holds{copies_[stale]};
-    for (size_t source = 0; source < copies_.size(); ++source) {
-      auto both = source != stale ? join_encoded(holds, copies_[source]) : std::nullopt;
-      if (both && any.digest(*both) != any.digest(holds)) {
-        pairs.emplace_back(stale, source);
-        holds = std::move(*both);
-      }
+std::vector<size_t> page_join::repair_sources(size_t stale) const {
+  std::vector<size_t> sources;
+  const auto& reader = replicas_[stale];
+  if (object_.empty() || copies_[stale] == object_)
+    return sources;
+  std::string holds{copies_[stale]};
+  for (size_t source = 0; source < copies_.size(); ++source) {
+    auto both = source != stale ? join_encoded(holds, copies_[source]) : std::nullopt;
+    if (both && reader.digest(*both) != reader.digest(holds)) {
+      sources.push_back(source);
+      holds = std::move(*both);
     }
   }
-  return pairs;
+  return sources;
 }
 
 } // namespace crema::protocol

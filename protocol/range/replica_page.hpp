@@ -68,8 +68,8 @@ public:
   /// The join of the copies.
   std::string_view object() const { return object_; }
   bool is_fresh() const { return is_fresh_; }
-  /// The pairs (stale, source) of indexes of pages for which a read repair of the key would change `stale`.
-  std::vector<std::pair<size_t, size_t>> repairs() const;
+  /// The pages from whose replicas a read repair would change the key at the replica of this page. All are indexes.
+  std::vector<size_t> repair_sources(size_t stale) const;
 
   /// The page that ends first.
   const replica_page& shortest() const { return *shortest_; }

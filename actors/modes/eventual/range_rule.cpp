@@ -61,14 +61,21 @@ public:
       return refuse(errc::storage_failure, "a replica returned a malformed page");
     }
     arrived.page = std::move(*page);
+    if (answers_.size() > 1)
+      answer.sole_source.reset();
     // The page stays in any case. But the quorum is not complete until the pages together satisfy the session.
-    if (has_session() && op_.read.quorum().answered() + 1 >= op_.read.quorum().required())
-      if (auto lacking = op_.session().unseen_in(pages()); !lacking.empty())
-        refuse(errc::behind, fmt::format("{} lacks {} of the writes that the session or the page depends on",
-                                         context().env->name_of(from), lacking.size()));
+    if (!has_session() || op_.read.quorum().answered() + 1 < op_.read.quorum().required())
+      return;
+    auto lacking = op_.session().unseen_in(pages());
+    arrived.lacks_writes = !lacking.empty();
+    if (arrived.lacks_writes)
+      refuse(errc::behind, fmt::format("{} lacks {} of the writes that the session or the page depends on",
+                                       context().env->name_of(from), lacking.size()));
   }
 
   result<next_step> after_read(const std::string& /*object*/) override {
+    while (answers_.back().lacks_writes) // A local quorum can do without an owner that is behind.
+      answers_.pop_back();
     protocol::page_join join{pages(), query_.keys, op_.bucket->conflict};
     protocol::page_limiter shown{limit_};
     protocol::range_page_writer page;
@@ -78,9 +85,9 @@ public:
       if (join.copies().empty())
         return fail(errc::storage_failure, "a replica returned a malformed object");
       auto copy = readable_copy(join);
-      auto repairs = join.repairs();
-      auto is_awaited = !copy || (repair_ == protocol::read_repair::foreground && !repairs.empty());
       auto has_repair_room = stale_keys < repaired_keys_max();
+      auto repairs = copy ? read_repairs(join, has_repair_room) : repair_list{};
+      auto is_awaited = !copy || (repair_ == protocol::read_repair::foreground && !repairs.empty());
       if (is_awaited && !has_repair_room) {
         ended_at = last_key;
         break;
@@ -93,11 +100,8 @@ public:
         op_.session().on_key_of_page(join.key(), copy->object, join.is_fresh());
       is_undecided = is_undecided || !copy;
       stale_keys += !copy || !repairs.empty() ? 1 : 0;
-      if (!copy)
-        repair_leader(join.key());
-      else if (has_repair_room && repair_ != protocol::read_repair::none)
-        for (auto [stale, source] : repairs)
-          repair(join.key(), sender(stale), sender(source), is_awaited);
+      for (auto [stale, source] : copy ? repairs : repairs_of_leader(join.key()))
+        repair(join.key(), stale, source, is_awaited);
     }
     auto is_short = ended_at.empty() && !shown.has_met_limit() && !join.shortest().ended_at.empty();
     if (is_undecided || (is_short && answers_.size() > 1 && join.shortest().has_met_limit && widen()))
@@ -145,7 +149,9 @@ private:
     node_id from;
     std::string bytes;
     protocol::replica_page page{};
+    bool lacks_writes = false; // The pages up to this one do not satisfy the session.
   };
+  using repair_list = std::vector<std::pair<node_id, node_id>>; // Stale owners and their sources.
   struct timed_copy {
     std::string_view object;
     uint64_t now_ms;
@@ -190,20 +196,32 @@ private:
     return true;
   }
 
+  /// Fallbacks are never repaired. @param has_room false: the repairs are wanted only if the reply depends on them.
+  repair_list read_repairs(const protocol::page_join& join, bool has_room) const {
+    repair_list all;
+    auto is_wanted = has_room ? repair_ != protocol::read_repair::none : repair_ == protocol::read_repair::foreground;
+    for (size_t stale = 0; is_wanted && stale < answers_.size(); ++stale)
+      if (op_.read.quorum().is_owner(sender(stale)))
+        for (auto source : join.repair_sources(stale))
+          all.emplace_back(sender(stale), sender(source));
+    return all;
+  }
+
+  /// Chooses an owner that is to get the writes that the others have of the key, so that its copy serves the next try.
+  repair_list repairs_of_leader(std::string_view key) {
+    const auto* owner = first_where(answers_, [this](const auto& x) { return op_.read.quorum().is_owner(x.from); });
+    auto leader = leaders_[std::string{key}] = owner != nullptr ? owner->from : sender(0);
+    repair_list all;
+    for (const auto& x : answers_)
+      if (owner != nullptr && x.from != leader)
+        all.emplace_back(leader, x.from);
+    return all;
+  }
+
   void repair(std::string_view key, node_id stale, node_id source, bool is_awaited) {
-    if (stale == source || !op_.read.quorum().is_owner(stale))
-      return;
     ++counts_.repairs;
     awaited_repairs_ += is_awaited ? 1 : 0;
     context().port.repair({op_.vnode(), std::string{key}, stale, source, is_awaited ? op_.id : 0});
-  }
-
-  /// Gives one owner the writes that the others have of the key, so that its copy serves the next try.
-  void repair_leader(std::string_view key) {
-    const auto* owner = first_where(answers_, [this](const auto& x) { return op_.read.quorum().is_owner(x.from); });
-    auto leader = leaders_[std::string{key}] = owner != nullptr ? owner->from : sender(0);
-    for (const auto& x : answers_)
-      repair(key, leader, x.from, true);
   }
 
   /// A stale replica has filled its page with keys that are deleted, so the next try asks for more.
@@ -233,7 +251,7 @@ private:
   mutable std::optional<node_id> older_;
   std::list<page_answer> answers_; // Of this try. The pages point into the bytes, which must not move.
   protocol::range_item_reader items_;
-  std::map<std::string, node_id, std::less<>> leaders_; // See repair_leader().
+  std::map<std::string, node_id, std::less<>> leaders_; // See repairs_of_leader().
   size_t awaited_repairs_ = 0;                          // Of all tries.
   bool waits_ = false;                                  // This try has its pages, and waits for repairs.
   std::optional<client_reply> reply_;

@@ -162,7 +162,7 @@ TEST_F(RangeRead, FailsIfAForegroundRepairFailsOrIsLate) {
 }
 
 TEST_F(RangeRead, SendsNoRangeToAnOlderNode) {
-  table.peers.on_version(node_id{2}, first_with_ranges - 1);
+  table.on_version(node_id{2}, first_with_ranges - 1);
   ask_range(9);
   for (size_t i = 0; i < port.sent.size(); ++i) {
     EXPECT_NE(port.sent[i].second.what, replica_op::kind::range);
