@@ -30,6 +30,7 @@ namespace crema::protocol {
   BUG(answer_counted_twice) \
   BUG(page_replaces_itself) \
   BUG(context_of_maxima) \
+  BUG(context_closed_over_sibling) \
   BUG(counter_reset) \
   BUG(replies_twice) \
   BUG(write_repeated) \

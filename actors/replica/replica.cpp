@@ -107,9 +107,11 @@ constexpr bool has_objects =
 /// @returns the error to send in place of a page that a large key has taken far beyond the size that was asked for.
 template <class Reply>
 caf::error keep_if_large(replica_self self, Reply& page, size_t asked_bytes) {
+  constexpr protocol::tunable<size_t> asked_bytes_max{size_t{16} << 20, 0, 400};
   auto& st = self->state;
   auto bytes = page.bytes();
-  if (page.version >= first_with_message_pieces && bytes > asked_bytes + st.env->pages.piece_bytes)
+  if (page.version >= first_with_message_pieces &&
+      bytes > std::min(asked_bytes, asked_bytes_max()) + st.env->pages.piece_bytes)
     return st.kept.keep_reply(self->system(), caf::make_message(std::move(page)), st.env->own_time());
   return protocol::fits_one_message(bytes) ? caf::none
                                            : make_errc(errc::too_big, "a key is too large for an older crema");

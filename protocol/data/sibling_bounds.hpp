@@ -5,6 +5,7 @@
 #include "base/tunable.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/past.hpp"
+#include "protocol/planted.hpp"
 
 namespace crema::protocol {
 
@@ -31,6 +32,8 @@ struct sibling_split {
 /// True if a read of `stored` would show nothing new to a client with this context: no sibling, and no remove that its
 /// session would have to depend on. Such a client may have the context of that read.
 inline bool has_seen_all(const siblings_view& stored, const dot_clock& context, vnode_id where, std::string_view key) {
+  if (planted(bug::context_closed_over_sibling))
+    return true;
   auto dependencies = past::decode(stored.past);
   return sibling_split{stored, context}.kept == 0 && dependencies && context.covers(dependencies->of_key(where, key));
 }
