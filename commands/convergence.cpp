@@ -109,13 +109,12 @@ key_access access_of(const data_command& command, argument_reader in) {
 
 /// A call that does not parse is left to its handler, which reports the error.
 std::string refused_option(const data_command& command, const argument_views& args) {
-  if (command.run.as_put != nullptr) {
-    auto options = command.run.as_put({args, 2}, 0).value_or(put_options{});
+  if (command.run.as_put != nullptr || (command.has(flag::puts_pairs) && command.keys.begin()->counted)) {
+    auto parsed = command.run.as_put != nullptr ? command.run.as_put({args, 2}, 0) : parse_counted_pairs({args, 1}, 0);
+    auto options = parsed.value_or(put_options{});
     options.keeps_expiry = options.returns_old = false;
     return std::string{options.conditional_option()};
   }
-  if (command.has(flag::puts_pairs) && command.keys.begin()->counted)
-    return std::string{parse_counted_pairs({args, 1}, 0).value_or(put_options{}).conditional_option()};
   if (command.has(flag::removes) && command.takes_one_key() && args.size() > 2)
     return "a condition";
   if (command.has(flag::reads_by_pattern) && sorts_by_pattern(args))

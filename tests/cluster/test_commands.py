@@ -82,9 +82,6 @@ class Commands(ClusterCase):
             self.assertIsNone(node.ask("GET", "key"))
             self.assertEqual(node.ask("EXPIRE", "key", 100), 0)
         self.assert_error(first.ask("EXPIRE", "key", "soon"), "ERR", "not an integer")
-        with first.client() as client:
-            client.call("SELECT", "carts")
-            self.assert_error(client.call("EXPIRE", "key", 100), "ERR", "last-write-wins")
 
     def test_buckets_are_selected_by_name_and_by_number(self):
         cluster = self.cluster()

@@ -25,7 +25,7 @@ class NewerCommands(ClusterCase):
     def test_strings_work_in_every_mode_and_conditions_need_a_strong_one(self):
         node = self.single_node()
         conditional = [("SET {k}a 5 IFEQ 1", None), ("SET {k}a 5 IFEQ 3", "OK"), ("MSETEX 2 {k}a 6 {k}b 6 NX", 0),
-                       ("MSETEX 1 {k}a 7 KEEPTTL", 1), ("DELEX {k}a IFNE 7", 0), ("DELIFEQ {k}a 7", 1)]
+                       ("DELEX {k}a IFNE 5", 0), ("DELIFEQ {k}a 5", 1)]
         for bucket in BUCKETS:
             with self.subTest(bucket["name"]), node.client(db=bucket["db"]) as client:
                 self.assertEqual(client.call("MSETEX", 3, "{k}a", 2, "{k}b", 1, "{k}a", 3, "EX", 1000), 1)
@@ -41,6 +41,18 @@ class NewerCommands(ClusterCase):
                     else:
                         self.assert_error(client.call(*line.split()), "ERR", "strong")
         self.assertEqual(node.ask("MSETEX", 2, "a", 1, "b", 2, db=1), 1)
+
+    def test_expiries_are_changed_and_kept_in_every_kind_of_bucket(self):
+        kinds = [(mode, rule) for mode in ("eventual", "causal") for rule in ("lww", "siblings", "crdt")]
+        node = self.cluster(1, buckets=[{"name": f"b{db}", "db": db, "n": 1, "mode": mode, "conflict": rule}
+                                        for db, (mode, rule) in enumerate(kinds)])["n1"]
+        steps = [("GETEX k EX 5", None), ("SET k 1 KEEPTTL", "OK"), ("TTL k", -1), ("EXPIREAT k 4000000000 XX", 0),
+                 ("EXPIREAT k 4000000000 NX", 1), ("EXPIREAT k 3000000000 GT", 0), ("SET k 2 KEEPTTL", "OK"),
+                 ("MSETEX 2 k 3 new 4 KEEPTTL", 1), ("EXPIRETIME k", 4000000000), ("TTL new", -1), ("GETEX k PERSIST", b"3"),
+                 ("PERSIST k", 0), ("GETDEL k", b"3"), ("GETDEL k", None), ("EXPIRE new 0", 1), ("EXISTS k new", 0)]
+        for db, kind in enumerate(kinds):
+            with self.subTest(kind), node.client(db=db) as client:
+                self.assertEqual(client.pipeline([line.split() for line, _ in steps]), [reply for _, reply in steps])
 
     def test_a_value_whose_expiry_is_past_expires_at_once(self):
         node = self.single_node()

@@ -151,7 +151,7 @@ TEST(DataCommands, WhatNeedsAStrongBucketIsRefused) {
   EXPECT_EQ(d.call({"SET", "k", "v", "NX"}), strong_bucket_needed("SET with NX"));
   EXPECT_EQ(d.call({"SET", "k", "v", "EX", "1", "XX"}), strong_bucket_needed("SET with XX"));
   EXPECT_EQ(d.call({"SET", "k", "v", "get"}), strong_bucket_needed("SET with GET"));
-  EXPECT_EQ(d.call({"SET", "k", "v", "KEEPTTL"}), strong_bucket_needed("SET with KEEPTTL"));
+  EXPECT_EQ(d.call({"SET", "k", "v", "KEEPTTL", "NX"}), strong_bucket_needed("SET with NX"));
   for (const std::string name : {"INCR", "DECR", "INCRBY", "SADD"})
     EXPECT_EQ(d.call({name, "k", "1"}), strong_bucket_needed(name, R"(, or one with "conflict": "crdt")"));
   for (const std::string name : {"APPEND", "SETNX", "WATCH", "MSETNX"})

@@ -10,6 +10,7 @@
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/convergent/write.hpp"
 #include "protocol/modes/eventual/convergent_read.hpp"
+#include "protocol/modes/strong/request.hpp"
 
 #include <algorithm>
 
@@ -41,6 +42,10 @@ public:
   result<void> start() override {
     if (request().context && !request().context->empty())
       return fail(errc::invalid_context, "a crdt bucket takes no context: each write replaces what it reads");
+    if (std::exchange(request().keeps_expiry, false)) { // Only a program can leave the expiry as it is.
+      request().what = client_request::kind::amend;
+      request().value = protocol::strong::encode_command({"set", request().key, request().value, "keepttl"});
+    }
     if (is_get()) {
       selection_ = request().sizes_only ? convergent::select_metadata() : request().value;
     } else if (request().what == client_request::kind::put || request().what == client_request::kind::remove) {

@@ -99,6 +99,38 @@ TEST_F(Amendment, AsksAnotherOwnerIfOneLacksTheValue) {
   EXPECT_NE(port.sent.back().first, port.sent[asked].first);
 }
 
+TEST_F(Amendment, KeepsWhatTheQuorumHasReadIfTheDotSourceReportsAnOlderValue) {
+  run({"GETEX", "k", "EX", "100"});
+  show(value);
+  show_by(port.sent.size() - 1, protocol::encode_lww({2, {8, 1}, 0, false, "older"}));
+  EXPECT_EQ(port.sent.back().second.data, value);
+}
+
+TEST_F(Amendment, AsksAnotherOwnerIfAnOlderReleaseCallsARenewedValueGone) {
+  for (uint32_t node : {0, 1, 2})
+    table.on_version(node_id{node}, first_with_sibling_amendments - 1);
+  auto renewed = protocol::encode_lww({4, {7, 2}, now_ms + 1000, false, "v", {}, {3, {7, 1}}});
+  run({"GETEX", "k", "EX", "100"});
+  show(renewed);
+  auto asked = port.sent.size() - 1;
+  show_by(asked, {});
+  ASSERT_EQ(port.sent.size(), asked + 2);
+  EXPECT_EQ(port.sent.back().second.data, renewed);
+  EXPECT_NE(port.sent.back().first, port.sent[asked].first);
+}
+
+TEST_F(Amendment, RemovesWithATombstoneOnlyIfAllMembersCanReadIt) {
+  run({"GETDEL", "k"});
+  show(value);
+  EXPECT_TRUE(port.sent.back().second.remove);
+  table.on_version(node_id{2}, first_with_amending_tombstones - 1);
+  port.sent.clear();
+  run({"GETDEL", "k"});
+  show(value);
+  EXPECT_FALSE(port.sent.back().second.remove);
+  EXPECT_EQ(port.sent.back().second.expires_at, now_ms);
+}
+
 TEST_F(Amendment, IsRefusedWhileAMemberCannotReadIt) {
   table.on_version(node_id{2}, first_with_amendments - 1);
   run({"EXPIRE", "k", "100"});
