@@ -58,7 +58,7 @@ public:
       selection_ = program_->wanted();
       if (auto old = program_->has_bounds() ? use_format(protocol::stored_format::score_bounds) : ""; !old.empty())
         return fail(errc::unknown_version,
-                    old + " may run an older crema, which cannot merge ZADD with GT or LT: upgrade it first");
+                    old + " has not been seen with this release, which ZADD with GT or LT needs: upgrade it first");
     }
     if (!is_get() && !request().read_only) {
       // Owners always differ under concurrent writers, and a repair would send the whole key.
