@@ -19,7 +19,7 @@ public:
   /// @param held the object's content_hashes::held.
   void add(std::string_view key, std::string_view object, uint64_t held);
   /// True if the page has to end, even if it has no other key.
-  bool fill_page() const { return count_ >= keys_max() || bytes_ >= bytes_max(); }
+  bool page_is_full() const;
   void write_to(scrub_found& found);
 
 private:

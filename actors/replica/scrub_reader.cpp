@@ -30,7 +30,7 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
     if (!request.until.empty() && key > request.until)
       return false;
     auto has_room = found.keys == 0 || (found.keys < keys_max && found.bytes < bytes_max); // One is always looked at.
-    found.end = has_room && gaps < page_gaps_max() && !hidden.fill_page();
+    found.end = has_room && gaps < page_gaps_max() && !hidden.page_is_full();
     if (!found.end)
       return false;
     found.until = key;
