@@ -1,8 +1,12 @@
 """The cost of listings follows the question and not the size of the bucket, in every mode."""
 
+import json
 import re
+import urllib.error
+import urllib.request
 
 from harness import SLOWNESS, ClusterCase, wait_until
+from test_sloppy import explained
 
 BUCKETS = [{"name": "whole", "db": 0, "mode": "strong", "transactions": "bucket"}, {"name": "slots", "db": 1, "mode": "strong"},
            {"name": "plain", "db": 2}, {"name": "feed", "db": 3, "mode": "causal"}]
@@ -58,6 +62,46 @@ class Listings(ClusterCase):
         nodes[1].pause()
         nodes[2].pause()
         self.assertEqual(keyspace(nodes[3])[1], (301, 1))
+
+    def test_listings_are_served_with_the_quorum_of_a_read(self):
+        buckets = [{"name": "plain", "db": 0}, {"name": "strict", "db": 1, "sloppy": False}, {**BUCKETS[1], "db": 2}]
+        cluster = self.cluster(5, buckets=buckets)
+        node = cluster["n1"]
+        keys = {f"k{i}".encode() for i in range(100)}
+        for db in (0, 1):
+            with node.client(db=db) as client:
+                self.assertEqual(client.call("KV.QUORUM", "W", "all"), "OK")
+                self.assertEqual(client.call("MSET", *(word for key in keys for word in (key, "x"))), "OK")
+        for name in ("n4", "n5"):
+            cluster[name].kill()
+        for name in ("n4", "n5"):
+            cluster.wait_down(name, SETTLES)
+
+        def over_http(bucket, query):
+            try:
+                with urllib.request.urlopen(f"http://{node.host}:{node.entry['http_port']}/buckets/{bucket}/keys?{query}") as reply:
+                    return {key.encode() for key in json.load(reply)["keys"]}
+            except urllib.error.HTTPError as error:
+                return error.code
+
+        self.assertEqual(set(node.ask("KEYS", "*")), keys)
+        self.assertEqual(set(node.ask("SCAN", 0, "COUNT", 1000, "R", 1, db=1)[1]), keys)
+        self.assertEqual([over_http("strict", "r=1"), over_http("plain", "pr=4"), over_http("slots", "r=1")], [keys, 400, 400])
+        self.assert_error(node.ask("SCAN", 0, "R", 1, db=2), "ERR", "needs an eventual or causal bucket")
+        self.assert_error(node.ask("SCAN", 0, "COUNT", 1000, "PR", 2), "NOQUORUM", "needed 2 owners", "n4, n5")
+
+    def test_a_tag_is_listed_in_its_partition_alone(self):
+        nodes = list(self.cluster(3, buckets=[{**bucket, "n": 1} for bucket in BUCKETS[1:]]))
+        keys = {db: self.fill(nodes[0], db, "k", 2500) for db in DBS[1:]}
+        self.assertEqual(nodes[0].ask("MSET", "a", 1, "b", 2, "c", 3, db=1), "OK")  # Listings of several pages now need a cut.
+        for db in DBS[1:]:
+            self.assertEqual(nodes[1].ask("SCAN", 0, "MATCH", PREFIX + "*", "COUNT", 5000, db=db), [b"0", keys[db]])
+        first_row = explained(nodes[0].ask("KV.EXPLAIN", PREFIX, db=2))[1][0]
+        owner = next(node for node in nodes if node.name.encode() == first_row["node"])
+        next(node for node in nodes if node is not owner).kill()
+        for db in DBS[1:]:
+            self.assertEqual(owner.ask("KEYS", PREFIX + "*", db=db), keys[db])
+            self.assertEqual(owner.ask("SCAN", 0, "MATCH", PREFIX + "*", "COUNT", 5000, db=db), [b"0", keys[db]])
 
     def test_info_lists_a_db_on_other_nodes_during_an_upgrade(self):
         cluster = self.cluster(2, start=False, buckets=[{**BUCKETS[0], "n": 1}], peers={"message_version": 24})

@@ -1,6 +1,7 @@
 #include "gateway/context/key_scan.hpp"
 
 #include "dialogue.hpp"
+#include "protocol/ring/slot.hpp"
 
 #include <gtest/gtest.h>
 
@@ -211,6 +212,59 @@ TEST_F(KeyScan, ReadsOnlyTheRangeOfAPrefixInOneRound) {
   EXPECT_EQ(rounds_, 1U);
 }
 
+TEST_F(KeyScan, AsksOnlyThePartitionOfATagInTheLiteralBeginning) {
+  auto asked = [this](const std::string& pattern) {
+    auto scan = scan_of(kind::keys, pattern);
+    scan.resume({});
+    return scan.begin_round();
+  };
+  for (auto [pattern, key] : {std::pair{"{a}*", "{a}1"},
+                              {"x{a}y{b}?", "x{a}y{b}1"},
+                              {"\\{a\\}*", "{a}"},
+                              {"{\\*}*", "{*}"},
+                              {"}{{a}}*", "}{{a}}"},
+                              {"plain", "plain"},
+                              {"{}{a}", "{}{a}"}}) {
+    auto queries = asked(pattern);
+    ASSERT_EQ(queries.size(), 1U) << pattern;
+    EXPECT_EQ(queries[0].partition, protocol::partition_of(key, partitions)) << pattern;
+  }
+  for (const auto* pattern : {"*{a}*", "?{a}*", "[{]a}*", "{a*}", "{a?}", "{[a]}", "{}*", "{}{a}*", "{a*", "a}*"})
+    EXPECT_EQ(asked(pattern).size(), partitions) << pattern;
+}
+
+TEST_F(KeyScan, GoesOnWithATagFromTheCursorOfAnyPartition) {
+  auto home = protocol::partition_of("{a}", partitions);
+  keys_[home] = {"{a}1", "{a}2"};
+  auto found_from = [this](uint64_t partition) {
+    auto scan = scan_of(kind::scan, "{a}*");
+    EXPECT_TRUE(scan.start_at(partition << 39 | 1));
+    scan.resume({"{a}1", {}});
+    run(scan);
+    EXPECT_TRUE(scan.unfinished.empty() && rounds_ == 1);
+    return scan.found.size();
+  };
+  EXPECT_EQ(found_from(home - 1U), 2U);
+  EXPECT_EQ(found_from(home), 1U);
+  EXPECT_EQ(found_from(home + 1U), 0U);
+}
+
+TEST_F(KeyScan, CutsOnlyThePartitionOfATagAndOnlyForSeveralPages) {
+  fill("k", 640);
+  auto& tagged = keys_[protocol::partition_of("{a}", partitions)];
+  for (size_t count : {10U, 40'000U}) {
+    for (size_t i = 0; i < count; ++i)
+      tagged.insert("{a}" + std::to_string(i));
+    auto scan = sharded_scan(kind::scan);
+    scan.pattern = "{a}*";
+    scan.resume({});
+    run(scan);
+    EXPECT_EQ(scan.found.size(), count);
+    EXPECT_EQ(opened_, count == 10 ? 0U : 2U); // The cut is that of an older primary, which adds the next partition.
+    EXPECT_TRUE(scan.unfinished.empty() && snapshots_.empty());
+  }
+}
+
 TEST_F(KeyScan, FindsEachKeyOnceWithLittleWorkPerCall) {
   for (size_t total : {3U, 200U, 10'000U}) {
     fill("k", total);
@@ -273,6 +327,28 @@ TEST(Scan, AsksItsPeersForAnUnknownCursor) {
     page.from->on_reply(page.sequence, 0, error_reply(errc::no_quorum, "no owner"));
     EXPECT_EQ(d.heard(), "-NOQUORUM no owner\r\n");
   }
+}
+
+TEST(Scan, TakesItsQuorumsFromItsOptionsAndThenFromTheConnection) {
+  dialogue d;
+  auto levels_of = [&d](std::vector<std::string> command) {
+    d.send(std::move(command));
+    auto first = d.port.questions.front().as<key_query>();
+    while (!d.port.questions.empty()) {
+      auto x = d.port.take_question();
+      x.from->on_reply(x.sequence, x.part, error_reply(errc::no_quorum, "no owner"));
+    }
+    EXPECT_EQ(d.heard(), "-NOQUORUM no owner\r\n");
+    EXPECT_EQ(first.what, key_query::kind::list);
+    return first.read.text() + " " + first.read_owners.text();
+  };
+  EXPECT_EQ(levels_of({"SCAN", "0", "R", "1"}), "1 default");
+  EXPECT_EQ(d.call({"KV.QUORUM", "R", "all", "PR", "1"}), "+OK\r\n");
+  EXPECT_EQ(levels_of({"SCAN", "0", "pr", "quorum"}), "all quorum");
+  EXPECT_EQ(levels_of({"KEYS", "*"}), "all 1");
+  EXPECT_EQ(levels_of({"DBSIZE"}), "all 1");
+  EXPECT_EQ(d.call({"SCAN", "0", "R", "9"}).substr(0, 22), "-ERR R is larger than ");
+  EXPECT_EQ(d.call({"KV.SCAN", "0", "R", "1"}), "-ERR syntax error\r\n");
 }
 
 TEST(Scan, TellsWhyThereIsNoPageWhenTheRoundHasEnded) {

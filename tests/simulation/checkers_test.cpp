@@ -42,6 +42,24 @@ TEST_F(Checkers, FindAPageThatIsOutOfOrder) {
   EXPECT_EQ(out[0].checker, "keys are listed in order");
 }
 
+TEST_F(Checkers, HoldAListingToItsOwnQuorum) {
+  put(0, 1, "c0-1");
+  findings out;
+  auto e = all();
+  model m{e, out};
+  listed_page empty;
+  empty.asked.partition = protocol::partition_of("k", cluster.partitions);
+  empty.told.end = true;
+  empty.invoked = empty.completed = now;
+  empty.asked.read = {protocol::quorum_level::kind::one, 0};
+  check_listings(e, m, {empty}, out);
+  EXPECT_TRUE(out.empty());
+  empty.asked.read_owners = {protocol::quorum_level::kind::quorum, 0};
+  check_listings(e, m, {empty}, out);
+  ASSERT_EQ(out.size(), 1U);
+  EXPECT_EQ(out[0].checker, "quorum reads see acknowledged writes");
+}
+
 TEST_F(Checkers, FindAValueNobodyWrote) {
   put(0, 1, "c0-1");
   auto r = read(0, {1});

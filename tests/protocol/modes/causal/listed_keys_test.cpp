@@ -16,9 +16,24 @@ TEST(ListedKeys, GetWhatTheFirstPassHasMissedAndNothingLater) {
   x.take("next answer", 30, true);
   ASSERT_FALSE(x.end_pass());
   x.take("question", 10, true);
+  x.take("answer", 40, false);
   x.take("yet another", 50, true);
   ASSERT_TRUE(x.end_pass());
   EXPECT_EQ(x.keys(), (std::vector<std::string>{"answer", "question"}));
+}
+
+TEST(ListedKeys, AskForHiddenKeysOnceAKeyIsMissing) {
+  listed_keys x;
+  x.take("draft", 5, true);
+  x.take_time(20);
+  ASSERT_FALSE(x.end_pass());
+  EXPECT_FALSE(x.needs_hidden_keys());
+  ASSERT_FALSE(x.end_pass());
+  EXPECT_TRUE(x.needs_hidden_keys());
+  x.take("draft", 15, false);
+  ASSERT_FALSE(x.end_pass());
+  ASSERT_TRUE(x.end_pass());
+  EXPECT_TRUE(x.keys().empty());
 }
 
 TEST(ListedKeys, ComeToAnEndBehindAWriteFromTheFuture) {
