@@ -69,6 +69,7 @@ BUILDS_ON = {"causal": "eventual"}
 MODES_KNOWN_TO = {"actors/modes/factory.cpp", "protocol/ring/bucket.hpp", "protocol/ring/bucket.cpp"}
 MODES_KNOWN_TO |= {"apps/simulation/checkers/stored_pages.cpp"}  # It checks what strong replicas have stored.
 MODES_KNOWN_TO |= {"apps/simulation/checkers/spread_service.cpp"}  # It checks where strong primaries are.
+MODES_KNOWN_TO |= {"actors/coordinator/listing_quorum.hpp"}  # A listing chooses its replicas as a get does.
 
 IMPURE_CODE = re.compile(
     r"\b(?:system_clock|steady_clock|high_resolution_clock|utc_clock)\b"
