@@ -32,8 +32,6 @@ std::string crdt_program(const std::string& key, std::string_view text) {
   return protocol::strong::encode(all);
 }
 
-bool may_bound_scores(const world& w) { return !w.mixes_versions(); }
-
 std::optional<std::string> crdt_stories::begin(bucket_id bucket) {
   using crdt_story::cart, crdt_story::limiter, crdt_story::sketch, crdt_story::burst, crdt_story::record;
   constexpr std::string_view plots[] = {cart,    cart,   cart,  cart,   limiter, limiter,
@@ -41,7 +39,8 @@ std::optional<std::string> crdt_stories::begin(bucket_id bucket) {
   if (!all_use_periods())
     return std::nullopt;
   auto plot = plots[random_.below(std::size(plots))];
-  if (plot == record && !may_bound_scores(w_))
+  // ZADD with GT or LT rules out a downgrade, and an older dot source counts no causal burst.
+  if (w_.may_downgrade() && (plot == record || (plot == burst && w_.newest_ring().find_bucket(bucket)->has_sessions())))
     return std::nullopt;
   auto& s = stories_.emplace_back(
       story{bucket, fmt::format("{}{}", plot, stories_.size()), random_.between(100, 3000), new_client()});

@@ -19,9 +19,6 @@ namespace crema::simulation {
 /// Encodes commands without their key, such as "incrby 1;pexpire 50". Several are a transaction.
 std::string crdt_program(const std::string& key, std::string_view text);
 
-/// False if nodes go back to older releases, which the first ZADD with GT or LT would rule out.
-bool may_bound_scores(const world& w);
-
 class crdt_stories {
 public:
   /// @param random must outlive the stories.
