@@ -34,7 +34,8 @@ crdt_clients::crdt_clients(world& w, history& h, random_stream random, const wor
   for (size_t i = 0; i < opts.clients; ++i)
     clients_.emplace_back(w, h, opts.clients + i, random_, opts.acknowledged);
   for (auto count = random_.between(1, 3); count > 0; --count)
-    if (auto mix = random_.below(std::size(crdt_mixes)); !w.may_downgrade() || crdt_mixes[mix].find("zadd gt") != 0)
+    if (auto mix = random_.below(std::size(crdt_mixes));
+        !w.may_lack_newest_version() || crdt_mixes[mix].find("zadd gt") != 0)
       mixes_.push_back(mix);
     else
       mixes_.push_back(0); // ZADD with GT or LT would rule out a downgrade.

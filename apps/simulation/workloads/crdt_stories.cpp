@@ -40,7 +40,8 @@ std::optional<std::string> crdt_stories::begin(bucket_id bucket) {
     return std::nullopt;
   auto plot = plots[random_.below(std::size(plots))];
   // ZADD with GT or LT rules out a downgrade, and an older dot source counts no causal burst.
-  if (w_.may_downgrade() && (plot == record || (plot == burst && w_.newest_ring().find_bucket(bucket)->has_sessions())))
+  if (w_.may_lack_newest_version() &&
+      (plot == record || (plot == burst && w_.newest_ring().find_bucket(bucket)->has_sessions())))
     return std::nullopt;
   auto& s = stories_.emplace_back(
       story{bucket, fmt::format("{}{}", plot, stories_.size()), random_.between(100, 3000), new_client()});

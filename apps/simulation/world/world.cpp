@@ -148,7 +148,6 @@ uint64_t world::starts_and_deaths() const {
   return count;
 }
 uint16_t world::message_version(size_t node) const { return impl_->nodes[node].speaks.newest; }
-bool world::may_downgrade() const { return impl_->opts.mixed_versions || impl_->opts.adjust; }
 bool world::mixes_versions() const { return impl_->opts.mixed_versions; }
 bool world::may_lack_newest_version() const { return mixes_versions() || impl_->opts.adjust; }
 bool world::running(size_t node) const { return impl_->running(node); }

@@ -111,8 +111,6 @@ public:
   uint64_t life(size_t node) const;
   /// The newest version of messages that the node speaks.
   uint16_t message_version(size_t node) const;
-  /// True if any start of a node may choose an older version of messages.
-  bool may_downgrade() const;
   bool mixes_versions() const;
   /// True if a node may speak an older version at some start, also if it is only a recent one.
   bool may_lack_newest_version() const;
