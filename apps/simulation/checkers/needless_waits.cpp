@@ -12,9 +12,9 @@ bool has_replaced(const std::string& object, const dot& id, const named_write& w
   if (auto siblings = protocol::view_siblings(object))
     return siblings->seen.contains(id);
   // A session does not know which write an amendment amends, so only a value written after the amendment replaces it.
-  auto seen = protocol::decode_lww(write.delta).value();
+  auto seen = protocol::decode_lww(write.delta);
   return protocol::supersedes(object, write.delta) &&
-         !(protocol::decode_lww(object)->place() < protocol::write_place{seen.time, seen.id});
+         !(protocol::decode_lww(object)->place() < protocol::write_place{seen->time, seen->id});
 }
 
 } // namespace
