@@ -40,15 +40,15 @@ class Ranges(ClusterCase):
         self.check_rights(n2)
 
     def check_bounds(self, client):
-        client.ask("MSET", *pairs(*range(12)), "{s}", "before", "{s};", "behind", "x{s}:1", "elsewhere")
-        client.ask("DEL", "{s}:10")
-        self.assertEqual(client.ask("KV.RANGE", "{s}:"), [b"0", pairs(*range(10), 11)])
-        self.assertEqual(client.ask("KV.RANGE", "{s}:", "FROM", "{s}:02", "BEFORE", "{s}:04"), [b"0", pairs(2, 3)])
-        self.assertEqual(client.ask("KV.RANGE", "{s}:", "AFTER", "{s}:02", "TO", "{s}:04", "REV"), [b"0", pairs(4, 3)])
-        self.assertEqual(client.ask("KV.RANGE", "{s}:", "FROM", "{s}:04", "TO", "{s}:02"), [b"0", []])
+        client.call("MSET", *pairs(*range(12)), "{s}", "before", "{s};", "behind", "x{s}:1", "elsewhere")
+        client.call("DEL", "{s}:10")
+        self.assertEqual(client.call("KV.RANGE", "{s}:"), [b"0", pairs(*range(10), 11)])
+        self.assertEqual(client.call("KV.RANGE", "{s}:", "FROM", "{s}:02", "BEFORE", "{s}:04"), [b"0", pairs(2, 3)])
+        self.assertEqual(client.call("KV.RANGE", "{s}:", "AFTER", "{s}:02", "TO", "{s}:04", "REV"), [b"0", pairs(4, 3)])
+        self.assertEqual(client.call("KV.RANGE", "{s}:", "FROM", "{s}:04", "TO", "{s}:02"), [b"0", []])
         cursor, pages = b"0", []
         while not pages or cursor != b"0":
-            cursor, page = client.ask("KV.RANGE", "{s}:", "REV", "LIMIT", 4, "CURSOR", cursor)
+            cursor, page = client.call("KV.RANGE", "{s}:", "REV", "LIMIT", 4, "CURSOR", cursor)
             pages.append(page)
         self.assertEqual(pages, [pairs(11, 9, 8, 7), pairs(6, 5, 4, 3), pairs(2, 1, 0)])
 
@@ -59,10 +59,10 @@ class Ranges(ClusterCase):
         self.assertEqual([page[1] for _, page in replies[1::2]], [b"%d" % (number // 2) for number in range(40)])
 
     def check_collections(self, client, node, bucket):
-        client.ask("SADD", "{c}large", *range(2000))
-        client.ask("HSET", "{c}small", "field", 1)
-        client.ask("INCRBY", "{c}number", 5)
-        self.assertEqual(client.ask("KV.RANGE", "{c}"), [b"0", [b"{c}large", None, b"{c}number", b"5", b"{c}small", None]])
+        client.call("SADD", "{c}large", *range(2000))
+        client.call("HSET", "{c}small", "field", 1)
+        client.call("INCRBY", "{c}number", 5)
+        self.assertEqual(client.call("KV.RANGE", "{c}"), [b"0", [b"{c}large", None, b"{c}number", b"5", b"{c}small", None]])
         self.assertEqual([x.get("type") for x in http_range(node, bucket, prefix="{c}").json()["items"]], ["set", None, "hash"])
 
     def check_http(self, node, bucket):
@@ -104,10 +104,10 @@ class Ranges(ClusterCase):
         rules = [r"~{s}:0*", r"~{s}:1", r"~{s}:[1]?", r"~*\*", r"~*[x*", r"%W~{p}*"]
         self.assertEqual(node.ask("ACL", "SETUSER", "reader", "on", "nopass", "+@read", *rules), "OK")
         with node.client() as client:
-            client.ask("AUTH", "reader", "any")
-            self.assertEqual(client.ask("KV.RANGE", "{s}:0", "AFTER", "{s}:08"), [b"0", pairs(9)])
+            client.call("AUTH", "reader", "any")
+            self.assertEqual(client.call("KV.RANGE", "{s}:0", "AFTER", "{s}:08"), [b"0", pairs(9)])
             for prefix in "{s}:", "{s}:1", "{s}:11", "{s}*", "{s}x", "{p}":
-                self.assert_error(client.ask("KV.RANGE", prefix), "NOPERM")
+                self.assert_error(client.call("KV.RANGE", prefix), "NOPERM")
         for prefix, status in ("%7Bs%7D:0", 200), ("%7Bs%7D:1", 403):
             self.assertEqual(ask(node, "GET", f"/buckets/plain/range?prefix={prefix}", Authorization="Basic cmVhZGVyOng=").status, status)
 
