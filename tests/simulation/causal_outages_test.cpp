@@ -110,7 +110,7 @@ TEST(CausalOutages, WritesStaySmallAndOnlyTheAbsentOwnerRefusesTheirReaders) {
     session author, reader;
     w.isolate(2);
     w.write_many(author);
-    EXPECT_LT(w.past_bytes_of("last"), 32U);
+    EXPECT_LT(w.past_bytes_of("last"), 64U) << "a summary with the prefixes of its keys";
     w.crash_process(0);
     w.run(seconds{3});
     EXPECT_EQ(w.get(reader, 1, "last"), errc::ok);
