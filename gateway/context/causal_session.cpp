@@ -14,6 +14,10 @@ namespace {
 
 protocol::causal::issuer issuer_of(const options& opts) { return {opts.cluster, opts.origin, opts.facts->founding()}; }
 
+std::string excerpt_for_read(const protocol::past& seen, vnode_id where, const client_request& read) {
+  return (read.is_range ? seen.excerpt_of_prefix(where, read.key) : seen.excerpt(where, read.key)).encode();
+}
+
 resumed_session resume_one_session(const environment& env, std::string_view token) {
   resumed_session result;
   result.session = protocol::causal::session::resume(issuer_of(env.opts()), token, result.why);
@@ -57,8 +61,7 @@ void causal_session::prepare(client_request& request, place at, uint32_t partiti
   read x;
   x.at = at;
   x.where = {request.bucket, protocol::partition_of(request.key, partitions)};
-  request.seen.of_key =
-      (request.is_range ? past.excerpt_of_prefix(x.where, request.key) : past.excerpt(x.where, request.key)).encode();
+  request.seen.of_key = excerpt_for_read(past, x.where, request);
   if (request.what != client_request::kind::get || alone)
     return;
   x.wanted = past.of_key(x.where, request.key);
@@ -75,7 +78,7 @@ causal_session::read_again causal_session::again(read& x) {
   x.earlier = {};
   x.wanted = seen_.seen().of_key(x.where, x.request.key);
   x.request.seen.latest = seen_.latest();
-  x.request.seen.of_key = seen_.seen().excerpt(x.where, x.request.key).encode();
+  x.request.seen.of_key = excerpt_for_read(seen_.seen(), x.where, x.request);
   return {x.at, x.request};
 }
 
