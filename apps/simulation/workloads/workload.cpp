@@ -153,7 +153,7 @@ struct workload::impl {
       return chain(c, b.id);
     if (!lww && c.random.one_in(50))
       return short_lived_batch(c, b.id, 0);
-    if (c.random.one_in(12))
+    if (c.random.one_in(12) && (lww || may_use_new_formats()))
       return sliding_session(c, {b.id, name("s", c.random.below(3))}, c.random.between(2, 6));
     auto dice = c.random.below(lww ? 6 : 9);
     switch (dice) {
@@ -176,7 +176,9 @@ struct workload::impl {
   }
 
   void one_register(client& c, const key_ref& where, bool lww) {
-    lww ? lww_register(c, where) : c.random.one_in(10) ? amend(c, where) : with_context(c, where);
+    lww                                            ? lww_register(c, where)
+    : c.random.one_in(10) && may_use_new_formats() ? amend(c, where)
+                                                   : with_context(c, where);
   }
 
   static std::string name(std::string_view prefix, uint64_t i) { return fmt::format("{}{}", prefix, i); }
@@ -206,6 +208,9 @@ struct workload::impl {
     }
   }
 
+  /// The amendments of siblings and the tombstones of GETDEL would rule out a downgrade.
+  bool may_use_new_formats() const { return !w.may_lack_newest_version(); }
+
   /// GETEX, with a deadline that no other request has.
   client_request renewal(client& c, const key_ref& where, uint64_t ttl_ms) {
     auto moment = w.time_ms(c.connection.node()) + ttl_ms;
@@ -218,7 +223,7 @@ struct workload::impl {
   }
 
   void amend(client& c, const key_ref& where) {
-    if (!c.random.one_in(4))
+    if (!c.random.one_in(4) || !may_use_new_formats())
       return send(c, renewal(c, where, c.random.between(200, 60'000)), go_on(c));
     auto r = request(c, kind::amend, where);
     r.value = protocol::strong::encode({{{"getdel", where.key}}, false, {}});
