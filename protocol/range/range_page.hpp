@@ -29,6 +29,8 @@ struct range_item {
 
 class range_page_writer {
 public:
+  explicit range_page_writer(size_t expected_bytes = 0) { bytes_.reserve(expected_bytes); }
+
   void add(const range_item& item);
   /// @param ended_at as page_limiter::ended_at().
   std::string finish(std::string_view ended_at);

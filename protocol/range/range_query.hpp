@@ -54,6 +54,8 @@ public:
   /// The last key or gap of a page that has ended before the end of its span. Otherwise it is empty.
   std::string_view ended_at() const { return has_ended_ ? std::string_view{last_} : std::string_view{}; }
   bool has_met_limit() const { return live_ >= limit_; }
+  /// The size of the admitted keys, and of what they hold.
+  size_t bytes() const { return bytes_; }
   /// In the units of work_meter.
   uint64_t work() const;
 

@@ -78,7 +78,7 @@ public:
       answers_.pop_back();
     protocol::page_join join{pages(), query_.keys, op_.bucket->conflict};
     protocol::page_limiter shown{limit_};
-    protocol::range_page_writer page;
+    protocol::range_page_writer page{answers_.front().bytes.size()};
     std::string_view ended_at, last_key;
     auto is_undecided = false;
     for (size_t stale_keys = 0; join.next(); last_key = join.key()) {

@@ -73,7 +73,8 @@ bool range_read::add_changed(std::string_view key, const std::optional<entry>& h
 /// The scan has seen only the heads of paged strings, so these can end the page earlier.
 reply range_read::finish(keyspace& keys, const expiry_check& has_expired) {
   keys.meter().charge(limiter_.work());
-  range_page_writer page;
+  constexpr size_t item_overhead = 16;
+  range_page_writer page{limiter_.bytes() + item_overhead * found_.size() + limiter_.ended_at().size()};
   page_limiter shown{query_.limit};
   range_item item;
   std::string assembled;
