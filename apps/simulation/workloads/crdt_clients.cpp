@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "protocol/convergent/read.hpp"
+#include "protocol/range/range_query.hpp"
 
 #include <fmt/format.h>
 
@@ -85,6 +86,11 @@ void crdt_clients::send(client_connection& client, const target& at, uint64_t co
       request = random_.one_in(3) ? random_read(at) : random_write(at);
       request.bucket = at.bucket;
       request.key = at.key;
+      if (request.what == client_request::kind::get && random_.one_in(5)) { // A range with only this key.
+        request.is_range = true;
+        request.sizes_only = false;
+        request.value = protocol::range_query{{at.key, at.key + '\0', random_.one_in(2)}, 1, true}.encode();
+      }
       if (random_.one_in(3)) // Such requests succeed on both sides of a partition.
         request.read.level = request.write.level = protocol::quorum_level::kind::one;
       else if (random_.one_in(10))
