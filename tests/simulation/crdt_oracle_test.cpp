@@ -55,10 +55,10 @@ TEST_F(CrdtOracle, ChecksTheReadTheReplyAndTheDeltaOfAnIncrement) {
 TEST_F(CrdtOracle, AReplyMayCountAConcurrentIncrementOnlyAsAWhole) {
   for (auto reply : {5, 7, 10}) {
     operations = {};
-    auto first = increment_by_five(1, 5, {}), second = increment_by_five(2, reply, {});
-    first.completed = second.completed;
     name_total(1, 5);
     name_total(2, 10);
+    auto first = increment_by_five(1, 5, {}), second = increment_by_five(2, reply, {});
+    first.completed = second.completed;
     add(first);
     add(second);
     EXPECT_EQ(verdict(), reply == 7 ? "replies follow the oracle" : "");
