@@ -306,7 +306,7 @@ TEST(KvCommands, OptionsThatDoNotBelongAreSyntaxErrors) {
        std::vector<std::vector<std::string>>{{"KV.GET", "k", "W", "1"},
                                              {"KV.GET", "k", "PW", "1"},
                                              {"KV.PUT", "k", "v", "REPAIR", "foreground"},
-                                             {"KV.PUT", "k", "v", "PR", "1"},
+                                             {"KV.PUT", "k", "v", "PR", "1", "PR", "1"},
                                              {"KV.GET", "k", "R"},
                                              {"KV.GET", "k", "R", "1", "R", "1"},
                                              {"KV.GET", "k", "PX", "1"},

@@ -71,14 +71,17 @@ std::vector<ring> rings_of_each_format() {
   x.kept_beside[{12, 2}] = {a};
   x.unsettled[{12, 3}] = {b, a};
   next();
+  first.pr = 1;
+  first.pw = 2;
+  next();
   return all;
 }
 
 TEST(RingEncoding, EachFormatKeepsItsBytes) {
   const std::map<int, uint64_t> hash_by_format{
-      {3, 0x94a8d097c8c2e828},  {4, 0x5968e5f122f11b05}, {5, 0x5c9872468057688e}, {6, 0xc1c5a34e7fe539bb},
-      {7, 0x01ff981aabcee1b5},  {8, 0x0cbf3d00e37e4fa9}, {9, 0x2b46cdcc4e10de2b}, {10, 0x24cfb35b688ff5ff},
-      {11, 0x2ac4c5133740bec3}, {12, 0x7cf5f8a62461c53e}};
+      {3, 0x94a8d097c8c2e828},  {4, 0x5968e5f122f11b05},  {5, 0x5c9872468057688e}, {6, 0xc1c5a34e7fe539bb},
+      {7, 0x01ff981aabcee1b5},  {8, 0x0cbf3d00e37e4fa9},  {9, 0x2b46cdcc4e10de2b}, {10, 0x24cfb35b688ff5ff},
+      {11, 0x2ac4c5133740bec3}, {12, 0x7cf5f8a62461c53e}, {13, 0x896e9c2f811f3f9e}};
   std::map<int, uint64_t> written;
   for (const auto& x : rings_of_each_format()) {
     auto bytes = encode_ring(x);

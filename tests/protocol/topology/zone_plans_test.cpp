@@ -152,6 +152,10 @@ TEST_F(ZonePlans, RisksNameTheZoneAndWhatStops) {
             lines{"the loss of zone \"a\" would leave no majority for topology changes (2 of 5 voters)"});
   found("aaabb", {2});
   EXPECT_EQ(zone_risks(now).at(1), "the loss of zone \"b\" would stop reads and writes in bucket app");
+  auto& b = now.buckets.at(0);
+  b.sloppy = true;
+  b.pw = 3;
+  EXPECT_EQ(zone_risks(now).at(1), "the loss of zone \"b\" would stop writes in bucket app");
 }
 
 } // namespace crema::protocol
