@@ -228,7 +228,9 @@ private:
       nothing.end = true;
       return take_page(from, nothing);
     }
-    refusal_ = "a replica does not list its keys: " + x.text;
+    auto is_too_old = !quorum_->is_owner(from) && port_.nodes()[from].version < first_with_sloppy_listings;
+    refusal_ = "a replica does not list its keys: " +
+               (is_too_old ? port_.name_of(from) + " is a fallback of an older release: upgrade it first" : x.text);
     quorum_->on_refusal(from, x.why);
   }
 

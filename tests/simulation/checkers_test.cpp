@@ -48,7 +48,6 @@ TEST_F(Checkers, HoldAListingToItsOwnQuorum) {
   auto e = all();
   model m{e, out};
   listed_page empty;
-  empty.asked.partition = protocol::partition_of("k", cluster.partitions);
   empty.told.end = true;
   empty.invoked = empty.completed = now;
   empty.asked.read = {protocol::quorum_level::kind::one, 0};
