@@ -129,7 +129,8 @@ void page_join::join_registers() {
     }
   }
   for (size_t i = 0; i < pages_.size(); ++i)
-    if (!winner || (copies_[i].empty() && pages_[i]->clock.contains(winner->id)))
+    if (!winner ||
+        (copies_[i].empty() && pages_[i]->clock.contains(winner->id) && !planted(bug::range_omits_tombstones)))
       object_ = {};
 }
 

@@ -203,6 +203,13 @@ private:
     return false;
   }
 
+  /// A key that a page omits has no context, which would tell whether the read has met the write.
+  static bool may_leave_no_sibling(const key_model& k, const write_record& w, const operation& read) {
+    return any_of(k.writes, [&](const write_record& x) {
+      return w.at <= x.at && x.at <= read.completed && (x.remove || x.may_expire());
+    });
+  }
+
   void check(const key_model& k, const operation& op, size_t i, const std::set<size_t>& shown) {
     auto lww = e_.bucket(k.bucket).conflict == conflict_rule::lww;
     auto first = first_.at(&k);
@@ -212,7 +219,8 @@ private:
       const auto& x = k.writes[w];
       auto there = lww ? any_of(shown, [&](size_t s) { return !k.writes[s].is_older(x); }) : op.context.contains(x.id);
       if (there || !x.amended_siblings.empty() || is_lost(x) ||
-          ((lww || op.part_of) && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
+          (op.values.empty() &&
+           (lww ? may_leave_nothing(k, x, op.completed) : op.part_of && may_leave_no_sibling(k, x, op))) ||
           is_forgotten(k, w, op) || (lww && lost_to_one_that_is_gone(k, x, i)))
         continue;
       out_.push_back({"sessions never go back in time",
