@@ -91,9 +91,11 @@ void crdt_clients::send(client_connection& client, const target& at, uint64_t co
         request.sizes_only = false;
         request.value = protocol::range_query{{at.key, at.key + '\0', random_.one_in(2)}, 1, true}.encode();
       }
-      if (random_.one_in(3)) // Such requests succeed on both sides of a partition.
-        request.read.level = request.write.level = protocol::quorum_level::kind::one;
-      else if (random_.one_in(10))
+      if (random_.one_in(3)) { // Such requests succeed on both sides of a partition.
+        request.write.level = protocol::quorum_level::kind::one;
+        if (!request.reads_for_write() || random_.one_in(2))
+          request.read = request.write;
+      } else if (random_.one_in(10))
         request.read.level = protocol::quorum_level::kind::all;
       next = [](const client_reply*) {};
     }
