@@ -148,7 +148,7 @@ struct workload::impl {
     if (c.random.one_in(12))
       return pipeline(c, {b.id, c.random.one_in(2) ? "hot" : name("r", c.random.below(8))});
     if (c.random.one_in(7))
-      return series(c, b.id, c.random.between(1, 5));
+      return series(c, b.id, c.random.between(1, 3));
     if (b.has_sessions() && c.random.one_in(4))
       return chain(c, b.id);
     if (!lww && c.random.one_in(50))
@@ -343,20 +343,25 @@ struct workload::impl {
     });
   }
 
-  /// Changes some keys of a series, and then reads a range of it through another node, which may lack the changes.
+  /// Writes a key of a series, and may remove it again. A range read follows at once, through another node, so that it
+  /// can meet an owner that lacks the last change.
   void series(client& c, bucket_id bucket, uint64_t steps) {
-    if (stopped)
+    if (steps == 0 || stopped)
       return loop(c);
-    if (steps == 1) {
-      c.connection.move();
-      return read_pages(c, range_request(c, bucket), go_on(c));
-    }
     key_ref where{bucket, name(series_prefix, c.random.below(series_keys))};
     auto siblings = rule(bucket) == conflict_rule::siblings;
-    auto r = c.random.one_in(3) ? request(c, kind::remove, where)
-                                : put_request(c, where, false, c.random.one_in(5) ? c.random.between(200, 20'000) : 0);
-    r.read_first = siblings && (r.what == kind::remove || !c.random.one_in(6));
-    send(c, std::move(r), [this, &c, bucket, steps](const client_reply*) { series(c, bucket, steps - 1); });
+    auto read = [this, &c, bucket, steps](const client_reply*) {
+      c.connection.move();
+      read_pages(c, range_request(c, bucket),
+                 [this, &c, bucket, steps](const client_reply*) { series(c, bucket, steps - 1); });
+    };
+    auto remove = [this, &c, where, siblings, read](const client_reply*) {
+      auto r = request(c, kind::remove, where);
+      r.read_first = siblings;
+      send(c, std::move(r), read);
+    };
+    auto ttl_ms = c.random.one_in(5) ? c.random.between(200, 20'000) : 0;
+    put(c, where, siblings && !c.random.one_in(6), c.random.one_in(2) ? next_fn{remove} : next_fn{read}, ttl_ms);
   }
 
   client_request range_request(client& c, bucket_id bucket) const {
@@ -370,6 +375,8 @@ struct workload::impl {
     bounds.reverse = c.random.one_in(2);
     auto r = request(c, kind::get, {bucket, series_prefix});
     r.is_range = true;
+    if (c.random.one_in(3))
+      r.read = {quorum_level::kind::all};
     r.value = protocol::range_query{bounds.to_span().value(), c.random.between(1, series_keys), true}.encode();
     return r;
   }
