@@ -216,6 +216,8 @@ TEST_F(LocalQuorum, ACausalReadLeavesTheZoneIfAllItsOwnersAreBehind) {
 TEST_F(LocalQuorum, OtherBucketsAskTheNearestOwnerByZoneAndThenByRoundTrip) {
   bucket().set({3, 2, 2});
   ring.owners.assign(8, row_of({3, 1, 2}));
+  for (auto owner : {node_id{1}, node_id{2}}) // They need no probe.
+    table.on_answer(owner, {}, now);
   begin(kind::put);
   EXPECT_EQ(asked(), nodes{1});
   table.on_round_trip(node_id{1}, milliseconds{40});
