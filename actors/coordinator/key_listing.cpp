@@ -140,7 +140,8 @@ private:
   // -- Replicas that sync --------------------------------------------------------------------------------------------
 
   /// A flush that missed keys would report a false success, so it needs at least the bucket's R, and counts only
-  /// owners. A scan of the reachable partitions names those that have no owner left.
+  /// owners. Fallbacks alone would show a partition as nearly empty, so they suffice only for a client that sets PR to
+  /// 0.
   protocol::quorum_demand choose_demand(const std::vector<node_id>& owners) {
     auto& x = query_.what;
     protocol::owner_set set{port_.nodes().ring(), bucket_, port_.nodes().self(), owners};
@@ -152,7 +153,7 @@ private:
       }
       demand.required_owners = demand.required;
     }
-    if (x.scope.reachable)
+    if (x.scope.reachable || x.read_owners.is_default())
       demand.required_owners = std::max(demand.required_owners, 1U);
     if (protocol::planted(protocol::bug::listing_ignores_pr))
       demand.required_owners = 0;

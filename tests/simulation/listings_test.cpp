@@ -100,6 +100,8 @@ TEST(Listings, AreServedByFallbacksLikeReadsUnlessTheyDemandOwners) {
     w.query.read_owners = {};
     w.take_down({2});
     w.put(at, "{a}only at fallbacks");
+    EXPECT_EQ(w.page(at).status, errc::no_quorum);
+    w.query.read_owners = {quorum_level::kind::number, 0};
     EXPECT_EQ(w.page(at).keys, (keys{"{a}during", "{a}only at fallbacks"}));
     w.query.scope.reachable = true;
     EXPECT_NE(w.page(at).left_out, "");
