@@ -126,11 +126,13 @@ std::string describe(const operation& op, const config::cluster_config& cluster)
     levels += ", repair in the foreground";
   if (op.part_of || op.request.is_range)
     levels += op.part_of ? ", in a range" : ", as the prefix of a range";
-  auto what = op.is_read()                                      ? fmt::format("read {}", where)
-              : op.request.what == client_request::kind::remove ? fmt::format("removed {}", where)
-              : op.request.what == client_request::kind::amend
-                  ? fmt::format("got {} and had it expire at {} (0: now)", where, op.request.expires_at)
-                  : fmt::format("wrote {} to {}", write_name(op.request.value), where);
+  auto what =
+      op.is_read()                                      ? fmt::format("read {}", where)
+      : op.request.what == client_request::kind::remove ? fmt::format("removed {}", where)
+      : op.request.what == client_request::kind::amend
+          ? (op.request.expires_at == 0 ? "got and deleted " + where
+                                        : fmt::format("got {} and had it expire at {}", where, op.request.expires_at))
+          : fmt::format("wrote {} to {}", write_name(op.request.value), where);
   if (bucket != nullptr && bucket->is_convergent() && !crdt_commands_of(op.request).empty()) {
     auto text_of = [](const auto& args) { return fmt::format("{}", fmt::join(args, " ")); };
     what = fmt::format("ran '{}' on {}", joined(crdt_commands_of(op.request), "; ", text_of), where);

@@ -154,7 +154,7 @@ struct workload::impl {
     if (!lww && c.random.one_in(50))
       return short_lived_batch(c, b.id, 0);
     if (c.random.one_in(12) && (lww || may_use_new_formats()))
-      return sliding_session(c, {b.id, name("s", c.random.below(3))}, c.random.between(2, 6));
+      return sliding_session(c, {b.id, name("s", c.random.below(3))}, c.random.between(5, 25));
     auto dice = c.random.below(lww ? 6 : 9);
     switch (dice) {
     case 0:
@@ -236,18 +236,18 @@ struct workload::impl {
     if (steps == 0 || stopped)
       return loop(c);
     auto next = [this, &c, where, steps](const client_reply*) {
-      w.after(milliseconds{c.random.between(100, 1500)}, [this, &c, where, steps] {
+      w.after(milliseconds{c.random.between(30, 300)}, [this, &c, where, steps] {
         c.connection.move();
         sliding_session(c, where, steps - 1);
       });
     };
     if (c.random.one_in(4))
       return send(c, request(c, kind::get, where), next);
-    auto ttl_ms = c.random.one_in(3) ? c.random.between(5000, 30'000) : c.random.between(1000, 3000);
+    auto ttl_ms = c.random.one_in(5) ? c.random.between(2000, 20'000) : c.random.between(200, 800);
     send(c, renewal(c, where, ttl_ms), [this, &c, where, next](const client_reply* reply) {
       if (reply == nullptr || reply->status != errc::ok || reply->written != dot{} || stopped)
         return next(reply);
-      put(c, where, rule(where.bucket) == conflict_rule::siblings, next, c.random.between(1000, 3000));
+      put(c, where, rule(where.bucket) == conflict_rule::siblings, next, c.random.between(200, 800));
     });
   }
 
