@@ -40,6 +40,7 @@ ROUTES = [
     ("DELETE", "/buckets/{name}/keys/web", None, (200, 204), ""),
     ("GET", "/buckets/{name}/keys/web", None, (404,), ""),
     ("POST", "/buckets/{name}/keys", b'[{"op": "get", "key": "key:7"}]', (200,), "7777777777"),
+    ("GET", "/buckets/{name}/range?prefix=%7Bweb%7D", None, (200,), '"items"'),
     ("GET", "/ready?bucket={name}", None, (200,), "ok"),
     *[("GET", path, None, (200,), "{name}") for path in ("/buckets", "/status", "/topology", "/metrics")],
     *[("GET", path, None, (200,), "") for path in ("/", "/health", "/live", "/slow", "/events", "/openapi.json")],

@@ -398,7 +398,8 @@ TEST_F(HttpData, EveryPathThatIsNotForEverybodyLooksAtTheUser) {
     EXPECT_EQ(ask("GET", path).status, r.open ? 200 : 401) << path;
     EXPECT_EQ(ask("GET", path, "", wrong).status, r.open ? 200 : 401) << path;
     EXPECT_EQ(ask("GET", path, "", without_rights).status, r.open || shows_no_data.count(path) > 0 ? 200 : 403) << path;
-    EXPECT_EQ(ask("GET", path, "", right).status, r.what == http::page::key ? 404 : 200) << path;
+    auto admitted = r.what == http::page::key ? 404 : r.what == http::page::range ? 400 : 200; // It has no prefix.
+    EXPECT_EQ(ask("GET", path, "", right).status, admitted) << path;
   }
   for (const auto* method : {"PUT", "DELETE"}) {
     EXPECT_EQ(ask(method, "/buckets/default/keys/x").status, 401) << method;
