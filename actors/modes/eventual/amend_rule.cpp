@@ -60,8 +60,8 @@ public:
 
   std::optional<result<next_step>> on_write_answer(node_id from, replica_answer& answer) override {
     auto is_verdict = answer.what == replica_answer::kind::object && !op_.write.has_dot();
-    if (answer.status == errc::behind ||
-        (is_verdict && may_be_stale(from, answer))) { // Another owner may give the dot.
+    // After such a refusal another owner may give the dot, unless the request has already failed.
+    if (answer.status == errc::behind || (is_verdict && (op_.answered || may_be_stale(from, answer)))) {
       answer.what = replica_answer::kind::refused;
       answer.status = errc::incomplete;
       return std::nullopt;

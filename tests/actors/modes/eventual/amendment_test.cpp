@@ -89,6 +89,16 @@ TEST_F(Amendment, TellsOfAKeyThatIsGoneByThen) {
   EXPECT_TRUE(table.idle());
 }
 
+TEST_F(Amendment, DoesNotRunAgainAfterItHasFailed) {
+  run({"EXPIRE", "k", "100"});
+  show(value);
+  down(1);
+  down(2);
+  show_by(port.sent.size() - 1, {});
+  EXPECT_EQ(only_reply(1).status, errc::unknown_outcome);
+  EXPECT_TRUE(table.idle());
+}
+
 TEST_F(Amendment, AsksAnotherOwnerIfOneLacksTheValue) {
   run({"EXPIRE", "k", "100"});
   show(value);
