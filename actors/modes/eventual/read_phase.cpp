@@ -114,7 +114,10 @@ void read_phase::on_answer(node_id from, replica_answer& answer) {
     if (auto x = protocol::outline(answer.data))
       answer.data = std::move(*x);
   if (answer.what == kind::object || answer.what == kind::outline) {
-    if (!answerer_ || answerer_ == op_.rule().lagging_dot_source())
+    // Increments count each other at one dot source, so its choice does not depend on which answer comes first.
+    auto lagging = op_.rule().lagging_dot_source();
+    if (!answerer_ || answerer_ == lagging ||
+        (op_.bucket->is_convergent() && from != lagging && op_.index_of(from) < op_.index_of(*answerer_)))
       answerer_ = from;
     if (witnesses_)
       witnesses_->on_object(answer.clock, answer.digest);

@@ -212,6 +212,17 @@ TEST_P(ConvergentBucket, GivesEachIncrementOfABurstItsOwnReply) {
     }
 }
 
+TEST_P(ConvergentBucket, KeepsItsDotSourceWhicheverOwnerAnswersFirst) {
+  start("causal", 2, 2);
+  begin(0, {"INCR", "k"});
+  begin(0, {"INCR", "k"});
+  auto reads = std::exchange(owners[0].port.sent, {});
+  std::swap(reads.at(2), reads.at(3));
+  for (const auto& [to, read] : reads)
+    owners[0].table.on_answer(to, handle(to_index(to), {read}).at(0), now);
+  EXPECT_EQ(replies_of(0), (std::multiset<std::string>{"1", "2"}));
+}
+
 TEST_P(ConvergentBucket, CountsABurstOnALargeKey) {
   start("eventual", 2, 2);
   begin_all(0, "hset" + convergent::numbers(1000));
