@@ -43,7 +43,9 @@ public:
     auto joined = protocol::join_encoded(entry->object(), operand);
     note(joined ? *joined : operand, joined.has_value());
     // Many siblings: to write them all again each time would cost more than joining them when they are read.
-    if (joined && joined->size() <= 2 * operand.size())
+    // Now and then it is done all the same, because the store would join ever more operands.
+    constexpr uint8_t operands_max = 4 * blind_max;
+    if (joined && (joined->size() <= 2 * operand.size() || counter_.add(hash, operands_max)))
       inner->merge_known(vnode, key, operand, *joined);
     else
       inner->merge(vnode, key, operand);

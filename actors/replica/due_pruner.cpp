@@ -50,7 +50,10 @@ size_t due_pruner::prune(held_vnode& at, size_t work_max) {
 }
 
 size_t due_pruner::examine(held_vnode& at, timestamp due, std::string_view key) {
-  auto stored = commit_.store().get(at.node.id(), key);
+  // The store would join a busy key's siblings anew for each of its many entries.
+  auto id = at.node.id();
+  auto stored =
+      at.node.rule() == conflict_rule::siblings ? commit_.objects().get(id, key) : commit_.store().get(id, key);
   if (!stored.what.ok()) {
     commit_.fail(stored.what.error);
     return 0;
@@ -59,10 +62,10 @@ size_t due_pruner::examine(held_vnode& at, timestamp due, std::string_view key) 
   if (needed.count(due) > 0) {
     at.pruning.on_kept();
   } else {
-    commit_.batch().remove_due(at.node.id(), due, key);
+    commit_.batch().remove_due(id, due, key);
     ++pruned_;
     if (needed.count(0) > 0) // An entry for no particular time may have been postponed to this one.
-      commit_.batch().add_due(at.node.id(), 0, key);
+      commit_.batch().add_due(id, 0, key);
   }
   return key.size() + (stored.object ? stored.object->size() : 0);
 }

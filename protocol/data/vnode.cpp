@@ -323,8 +323,14 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   auto x = decode_siblings(stored);
   if (!x)
     return result;
-  if (past_due <= settled)
+  if (past_due <= settled) {
     x->past.clear();
+  } else if (auto all = past::decode(x->past)) { // The past of a busy key is never settled as a whole.
+    auto before = all->writes();
+    all->forget(settled);
+    if (2 * all->writes() < before)
+      x->past = all->encode();
+  }
   result.past_stays = !x->past.empty() && due == past_due;
   auto had_values = !x->siblings.empty();
   erase_if(x->siblings, [&](const sibling& s) {

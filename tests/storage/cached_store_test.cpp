@@ -152,6 +152,19 @@ TEST_F(CachedStore, KeepsManySiblingsAsTheyWereWritten) {
   EXPECT_EQ(protocol::decode_siblings(cached_.get(here, "key").object.value_or(""))->siblings.size(), 60U);
 }
 
+TEST_F(CachedStore, WritesAKeyWithManySiblingsWholeNowAndThen) {
+  ASSERT_EQ(read("key"), "nothing");
+  for (uint64_t i = 1; i <= 300; ++i) {
+    cached_.batch().merge(here, "key", sibling({i, 1}, "x"));
+    ASSERT_TRUE(cached_.write().ok());
+  }
+  size_t operands = 0;
+  for (const auto& batch : disk_->unsynced)
+    for (const auto& effect : batch)
+      operands = std::holds_alternative<merge_known_effect>(effect) ? 0 : operands + 1;
+  EXPECT_LE(operands, 4U * cached_store::blind_max);
+}
+
 TEST_F(CachedStore, KnowsNothingAfterAFailedWrite) {
   ASSERT_EQ(read("key"), "nothing");
   fail_writes(*disk_, 0);
