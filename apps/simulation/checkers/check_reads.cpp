@@ -312,6 +312,8 @@ void check_replies(const evidence& e, findings& out) {
     auto allowed = op.is_read() ? e.cluster.read_timeout : e.cluster.write_timeout;
     if (!op.is_read() && op.request.begins_with_read())
       allowed += e.cluster.read_timeout;
+    if (op.request.reads_for_write() && !(op.request.write.is_default() && op.request.write_owners.is_default()))
+      allowed += e.cluster.read_timeout; // The read may be repeated with the write's lower quorum.
     // A read can wait only for its own large key. A write also waits for other long work on its vnode.
     if (op.is_read() ? collections.count({op.request.bucket, op.request.key}) > 0
                      : e.bucket(op.request.bucket).is_convergent())

@@ -324,6 +324,10 @@ void model::assign_amendment(const evidence& e, key_model& k, size_t operation, 
   if (!value)
     return;
   const auto* own = first_where(k.writes, [&op](const write_record& w) { return w.id == op.written; });
+  auto has_deadline = [&](const write_record& w) { return w.value == *value && w.expires_at == op.request.expires_at; };
+  if (op.written == dot{} && op.request.expires_at != 0 &&
+      any_of(k.writes, has_deadline)) // Its put chose the same one.
+    return;
   auto is_changed = [&](const write_record& w) {
     return w.value == *value &&
            (own->amends.id == w.id || contains(own->amended_siblings, w.id) || own->replaces.contains(w.id));

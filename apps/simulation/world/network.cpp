@@ -44,7 +44,7 @@ bool must_arrive_once(const caf::message& m) {
     return false;
   const auto& ops = is_relayed ? m.get_as<relayed_batch>(0).message.ops : m.get_as<replica_batch>(0).ops;
   return any_of(ops, [](const auto& op) {
-    return op.what == replica_op::kind::put || op.what == replica_op::kind::run || op.what == replica_op::kind::piece;
+    return op.gives() || op.what == replica_op::kind::run || op.what == replica_op::kind::piece;
   });
 }
 
