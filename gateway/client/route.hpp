@@ -28,8 +28,9 @@ struct key_operation {
   /// update: a data command on the key, such as EXPIRE or SADD. The result is its reply, for primary_reply().
   commands::arguments command;
   quorum_choice quorums;
-  std::string if_match;   ///< put, remove: an entity tag, or "*": if there is a value. Empty: no condition.
-  bool if_absent = false; ///< put: only if there is no value.
+  std::string if_match;      ///< put, remove: an entity tag, or "*": if there is a value. Empty: no condition.
+  bool if_absent = false;    ///< put: only if there is no value.
+  bool marks_context = true; ///< False while a member would refuse a context with a protocol::context_mark().
 };
 
 struct key_result {

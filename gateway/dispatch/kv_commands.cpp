@@ -37,7 +37,7 @@ result<void> apply_option(const call& c, const std::string& option, std::string_
         iequals(value, "foreground") ? protocol::read_repair::foreground : protocol::read_repair::background;
   } else if (!is_get && option == "CONTEXT") {
     std::string why;
-    request.context = protocol::decode_context(vnode_of(c), value, why);
+    request.context = protocol::decode_context(vnode_of(c), value, why, protocol::context_mark(c.args[1]));
     if (!request.context)
       return fail("ERR invalid context: " + why);
   } else if (request.what == client_request::kind::put && (option == "PX" || option == "PXAT") && request.ttl_ms == 0 &&
@@ -89,8 +89,14 @@ void write_times(writer& out, const std::vector<client_value>& values) {
     out.integer(static_cast<int64_t>(to_micros(x.time)));
 }
 
-completion_fn reply_context(vnode_id where) {
-  return on_success([where](completion& done) { done.out.bulk(protocol::encode_context(where, done.reply.context)); });
+uint32_t context_mark_of(const call& c) {
+  return c.env.facts().all_speak(protocol::first_with_context_marks) ? protocol::context_mark(c.args[1]) : 0;
+}
+
+completion_fn reply_context(const call& c) {
+  return on_success([where = vnode_of(c), mark = context_mark_of(c)](completion& done) {
+    done.out.bulk(protocol::encode_context(where, done.reply.context, mark));
+  });
 }
 
 result<void> run_kv_get(call& c) {
@@ -106,11 +112,12 @@ result<void> run_kv_get(call& c) {
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::get, options_at));
   if (c.client.bucket().is_convergent())
     request.value = protocol::convergent::selection{{}, true}.encode();
-  c.requests.ask(c, std::move(request), on_success([where = vnode_of(c), with_ttl, with_times](completion& done) {
+  c.requests.ask(c, std::move(request),
+                 on_success([where = vnode_of(c), mark = context_mark_of(c), with_ttl, with_times](completion& done) {
                    if (holds_collection(done.reply))
                      return done.out.error(commands::wrong_type().value().text);
                    done.out.array(2 + (with_ttl ? 1 : 0) + (with_times ? 1 : 0));
-                   done.out.bulk(protocol::encode_context(where, done.reply.context));
+                   done.out.bulk(protocol::encode_context(where, done.reply.context, mark));
                    write_values(done.out, done.reply.values);
                    if (with_ttl)
                      write_expiries(done.out, done.reply.values, done.client.env.cluster_ms());
@@ -125,7 +132,7 @@ result<void> run_kv_put(call& c) {
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::put, 3));
   request.value = c.args[2];
   request.read_first = c.client.bucket().is_convergent();
-  c.requests.ask(c, std::move(request), reply_context(vnode_of(c)));
+  c.requests.ask(c, std::move(request), reply_context(c));
   return {};
 }
 
@@ -133,7 +140,7 @@ result<void> run_kv_del(call& c) {
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::remove, 2));
   // Without a context it deletes the siblings that a quorum read sees.
   request.read_first = !request.context && c.client.bucket().conflict != conflict_rule::lww;
-  c.requests.ask(c, std::move(request), reply_context(vnode_of(c)));
+  c.requests.ask(c, std::move(request), reply_context(c));
   return {};
 }
 

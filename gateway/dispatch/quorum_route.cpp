@@ -208,7 +208,8 @@ public:
     std::string why = "it has no context";
     if (auto dot = what.if_match.find('.'); dot != std::string::npos)
       request.context = protocol::decode_context({bucket.id, bucket.partition_of(what.key, partitions)},
-                                                 std::string_view(what.if_match).substr(dot + 1), why);
+                                                 std::string_view(what.if_match).substr(dot + 1), why,
+                                                 protocol::context_mark(what.key));
     if (!request.context)
       return fail(errc::invalid_context, std::move(why));
     request.read_first = false;
@@ -224,7 +225,8 @@ public:
     }
     if (has_siblings(bucket))
       found.etag +=
-          "." + protocol::encode_context({bucket.id, bucket.partition_of(what.key, partitions)}, reply.context);
+          "." + protocol::encode_context({bucket.id, bucket.partition_of(what.key, partitions)}, reply.context,
+                                         what.marks_context ? protocol::context_mark(what.key) : 0);
     found.values = std::move(reply.values);
     return found;
   }

@@ -85,8 +85,8 @@ void write_range(writer& out, const protocol::range_page& page, range_form form)
     if (!form.with_siblings)
       return out.bulk(x.values.front().bytes);
     out.array(2);
-    out.bulk(
-        protocol::encode_context(form.where, protocol::dot_clock::decode(x.context).value_or(protocol::dot_clock{})));
+    auto seen = protocol::dot_clock::decode(x.context).value_or(protocol::dot_clock{});
+    out.bulk(protocol::encode_context(form.where, seen, protocol::context_mark(x.key)));
     out.array(x.values.size());
     for (const auto& value : x.values)
       out.bulk(value.bytes);

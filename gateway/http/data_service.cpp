@@ -8,6 +8,7 @@
 #include "gateway/http/operation_json.hpp"
 #include "gateway/http/parameters.hpp"
 #include "gateway/http/routes.hpp"
+#include "protocol/data/context.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -158,6 +159,7 @@ struct data_service::single : std::enable_shared_from_this<single> {
   void take(client_reply&& reply) {
     service.keep_trace(bucket, who->name, what, std::exchange(began_us, service.env_.steady_us()), reply);
     session->seen.take({1, 0}, reply);
+    what.marks_context = service.env_.facts().all_speak(protocol::first_with_context_marks);
     auto step = next_step(*who, bucket, service.env_.opts().partitions, what, std::move(reply));
     if (auto* request = std::get_if<client_request>(&step))
       return ask(std::move(*request));

@@ -2,6 +2,8 @@
 
 #include "protocol/sealed_text.hpp"
 
+#include <xxhash.h>
+
 namespace crema::protocol {
 
 namespace {
@@ -10,16 +12,20 @@ constexpr std::string_view prefix = "cx1";
 
 } // namespace
 
-std::string encode_context(vnode_id where, const dot_clock& seen) {
+uint32_t context_mark(std::string_view key) { return static_cast<uint32_t>(XXH3_64bits(key.data(), key.size())) | 1U; }
+
+std::string encode_context(vnode_id where, const dot_clock& seen, uint32_t mark) {
   std::string bytes;
   byte_writer out(bytes);
   out.be16(where.bucket);
   out.be16(where.partition);
   seen.encode(out);
+  if (mark != 0)
+    out.varint(mark);
   return seal(prefix, std::move(bytes));
 }
 
-std::optional<dot_clock> decode_context(vnode_id where, std::string_view token, std::string& why) {
+std::optional<dot_clock> decode_context(vnode_id where, std::string_view token, std::string& why, uint32_t mark) {
   auto refuse = [&](std::string reason) {
     why = std::move(reason);
     return std::nullopt;
@@ -34,6 +40,9 @@ std::optional<dot_clock> decode_context(vnode_id where, std::string_view token, 
   if (in.ok() && made_for.partition != where.partition)
     return refuse("belongs to another partition: a context is good only for the key it was read with");
   auto seen = dot_clock::decode(in);
+  auto is_marked = seen && in.ok() && !in.finished();
+  if (is_marked && (mark == 0 || in.varint() != mark) && in.ok())
+    return refuse("belongs to another key: a context is good only for the key it was read with");
   if (!seen || !in.finished())
     return refuse("malformed");
   return seen;

@@ -21,7 +21,7 @@ protocol::dot_clock clock_of(replica_id replica, uint64_t counter) {
 }
 
 std::string token(bucket_id bucket, const std::string& key, const protocol::dot_clock& clock) {
-  return protocol::encode_context({bucket, protocol::partition_of(key, 16)}, clock);
+  return protocol::encode_context({bucket, protocol::partition_of(key, 16)}, clock, protocol::context_mark(key));
 }
 
 std::string bulk(const std::string& x) { return "$" + std::to_string(x.size()) + "\r\n" + x + "\r\n"; }

@@ -21,6 +21,15 @@ std::string reason(std::string_view token, vnode_id where = here) {
   return why;
 }
 
+TEST(Context, WithAMarkFitsOnlyItsKey) {
+  std::string why;
+  auto token = encode_context(here, some_clock(), context_mark("{t}a"));
+  EXPECT_EQ(decode_context(here, token, why, context_mark("{t}a")), some_clock());
+  EXPECT_FALSE(decode_context(here, token, why, context_mark("{t}b")));
+  EXPECT_NE(why.find("another key"), std::string::npos);
+  EXPECT_EQ(decode_context(here, encode_context(here, some_clock()), why, context_mark("{t}b")), some_clock());
+}
+
 TEST(Context, ComesBackAsItWas) {
   std::string why;
   EXPECT_EQ(decode_context(here, encode_context(here, some_clock()), why), some_clock());
