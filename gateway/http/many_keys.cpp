@@ -2,6 +2,7 @@
 #include "config/json_text.hpp"
 #include "gateway/http/collection_page.hpp"
 #include "gateway/http/data_service.hpp"
+#include "gateway/http/login.hpp"
 #include "gateway/http/operation_json.hpp"
 #include "gateway/http/parameters.hpp"
 #include "protocol/data/context.hpp"
