@@ -82,7 +82,7 @@ struct client_request {
   bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;
-  bool ignores_limit = false; ///< In a crdt bucket: the commands restore a key, which may be beyond the size limit.
+  bool ignores_limit = false; ///< The request restores a crdt key or siblings, which may be beyond their limits.
   uint16_t pipelined = 1;     ///< run: the number of a client's requests that the gateway has combined in this one.
   bool explain = false;       ///< The client asks for an explanation.
   /// A request that fails or takes longer than this may get an explanation too. 0 turns that off.

@@ -72,6 +72,7 @@ struct replica_op {
   /// apply: the coordinator's zone makes the quorum, so the receiver may refuse the delta as `busy` and apply it later
   /// (protocol/sync/hold_back/hold_back.hpp). Since version 31.
   bool may_be_held = false;
+  bool ignores_limit = false; ///< put with a context: a restore may exceed the limits on siblings. Since version 32.
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;

@@ -50,8 +50,8 @@ template <class Io, class Op>
 bool op_layout(Io& io, Op& x) {
   using kind = replica_op::kind;
   auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, only_in_order, may_be_held,
-         bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link,
-         after, settled_below, sole_source] = x;
+         ignores_limit, bucket, partition, key, data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past,
+         from, link, after, settled_below, sole_source] = x;
   const auto sends_contexts = !protocol::planted(protocol::bug::context_not_sent);
   io.flag(0x80, fallback);
   io(request, bucket, partition, key);
@@ -70,6 +70,8 @@ bool op_layout(Io& io, Op& x) {
       io(context);
     if (io.since(first_with_sites))
       io(sole_source);
+    if (what == kind::put && has_context && io.since(first_with_message_pieces))
+      io(ignores_limit);
     return what == kind::put || io.since(first_with_amendments);
   case kind::apply:
     io.flag(0x40, any_time);

@@ -4,8 +4,8 @@
 
 namespace crema::cli {
 
-/// A node limits the siblings only for writes without a context, so concurrent writers can exceed the limits. Such a
-/// key is written with the context that it had before, which covers none of the new values.
+/// Concurrent writers can take a key beyond the limits on siblings. Such a key is written under CLIENT NO-LIMIT, with
+/// the context that it had before, which covers none of the new values. For an older node that context is enough.
 std::optional<std::vector<command_words>> sibling_writes(pipeline& nodes, std::vector<command_words> sets) {
   if (sets.size() < 2)
     return sets;
@@ -25,6 +25,16 @@ std::optional<std::vector<command_words>> sibling_writes(pipeline& nodes, std::v
     if (!context.empty())
       command->insert(command->end(), {"CONTEXT", context});
   }
+  if (sets.size() <= siblings_max && bytes <= object_bytes_max)
+    return sets;
+  command_words lift{"CLIENT", "NO-LIMIT", "ON"};
+  auto tried = nodes.ask({"CLIENT", "NO-LIMIT", "OFF"});
+  if (!tried)
+    return std::nullopt;
+  if (tried->text.rfind("NOPERM", 0) == 0) // The request then only reports that error, and leaves the key as it is.
+    return std::vector<command_words>{lift};
+  if (!tried->is_error())
+    sets.insert(sets.begin(), lift);
   return sets;
 }
 

@@ -260,7 +260,7 @@ void add_client_commands(command_table& table) {
     {"client|no-evict", 3, admin | noscript | any_time | at_exec | for_operators, {}, take_switch, "7.0.0",
      "Has no effect: clients are never evicted"},
     {"client|no-limit", 3, admin | noscript | any_time | barrier, {}, client_no_limit, "0.5.0",
-     "Let this client grow crdt collections beyond their size limit, as a restore does: ON or OFF"},
+     "Let this client grow crdt collections and siblings beyond their limits, as a restore does: ON or OFF"},
     {"client|no-touch", 3, noscript | any_time | at_exec | for_operators | barrier, {}, client_no_touch, "7.2.0",
      "Keep this client's commands, except TOUCH, from counting as uses of keys"},
     {"client|pause", -3, admin | noscript | any_time | at_exec | for_operators | barrier, {}, client_begin_pause,

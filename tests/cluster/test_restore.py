@@ -75,8 +75,10 @@ class Shapes(BackupCase):
         for db in range(2):
             for key, count in ("many", 150), ("few", 3):
                 context = node.ask("KV.GET", key, db=db)[0]
-                for number in range(count):
-                    node.ask("KV.PUT", key, number, "CONTEXT", context, db=db)
+                with node.client(db=db) as client:
+                    client.call("CLIENT", "NO-LIMIT", "ON")
+                    for number in range(count):
+                        client.call("KV.PUT", key, number, "CONTEXT", context)
         node.ctl("sync-point")
         saved = [self.content(node, db) for db in range(2)]
         self.assertEqual([len(x[b"many"][0]) for x in saved], [150, 150])

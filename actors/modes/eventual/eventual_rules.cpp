@@ -102,9 +102,10 @@ result<void> eventual_rules::check_siblings(const replica_op& op, const held_vno
     return {};
   protocol::sibling_split split{*object, context};
   constexpr auto cure = "read it (KV.GET) and write with the CONTEXT you get";
-  if (!op.remove && split.put_exceeds_count())
+  auto is_bounded = !op.remove && !(op.has_context && op.ignores_limit);
+  if (is_bounded && split.put_exceeds_count())
     return fail(errc::too_many_siblings, fmt::format("the key has {} siblings; {}", split.kept, cure));
-  if (!op.remove && split.put_exceeds_bytes(op.data.size()))
+  if (is_bounded && split.put_exceeds_bytes(op.data.size()))
     return fail(errc::too_big, fmt::format("the {} siblings of the key hold {} MiB; {}", split.kept + split.replaced,
                                            (split.kept_bytes + split.replaced_bytes) >> 20, cure));
   if (!op.remove && split.replaced == 0 && split.kept == siblings_warn) // Warns once as the number grows.

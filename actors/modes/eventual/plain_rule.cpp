@@ -82,6 +82,7 @@ void plain_rule::also_replace(const protocol::dot_clock& writes) {
 void plain_rule::prepare_put(node_id /*to*/, replica_op& op) {
   op.remove = request().what == client_request::kind::remove;
   op.has_context = has_context_ && !protocol::planted(protocol::bug::context_dropped);
+  op.ignores_limit = request().ignores_limit;
   if (has_context_)
     op.context = replaced_.encode();
   op.data = request().value; // A copy, because another dot source may have to be asked.
