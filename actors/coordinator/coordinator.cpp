@@ -164,9 +164,22 @@ struct coordinator_state : request_port, listing_port {
     return p.route.via ? partition : partition % p.replicas.size();
   }
   void count(node_id at, const count_request& what, const counted& then) override {
+    auto number = ++counts_begun;
+    counts.emplace(number, std::pair{at, then});
     ask_replica(
         peers[to_index(at)], what.partitions.front(), what, count_timeout,
-        [then](const count_reply& r) { then(r.keys, {}); }, [then](const caf::error& e) { then(0, text_of(e)); });
+        [this, number](const count_reply& r) { end_count(number, r.keys, {}); },
+        [this, number](const caf::error& e) { end_count(number, 0, text_of(e)); });
+  }
+  void end_count(uint64_t number, uint64_t keys, const std::string& error) {
+    if (auto count = counts.extract(number))
+      count.mapped().second(keys, error);
+  }
+  /// A count may take long, so it does not wait for its timeout if its node is down.
+  void end_lost_counts() {
+    for (const auto& [number, count] : std::map{counts})
+      if (const auto& p = peers[to_index(count.first)]; !p.usable())
+        end_count(number, 0, p.why);
   }
   /// Asks the peer's replica that has the partition, directly or through the relay.
   template <class Request, class OnReply, class OnError>
@@ -260,6 +273,7 @@ struct coordinator_state : request_port, listing_port {
   void flush_all() {
     start_postponed();
     flush_pending = false;
+    end_lost_counts();
     table->next_turn();
     auto at = now();
     for (auto* notes : {&everywhere, &present})
@@ -323,6 +337,8 @@ struct coordinator_state : request_port, listing_port {
   std::vector<std::pair<std::shared_ptr<reply_sink>, std::vector<client_reply>>> replies;
   everywhere_notes everywhere, present;
   request_pieces pieces;
+  std::map<uint64_t, std::pair<node_id, counted>> counts; // The unanswered ones, by their numbers.
+  uint64_t counts_begun = 0;
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
   ring_borrower borrower;
   std::optional<client_batch> postponed; // Starts off the lane, before any later batch.

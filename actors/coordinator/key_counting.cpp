@@ -3,14 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 
 namespace crema {
 
 namespace {
 
 struct key_total {
-  std::function<void(std::optional<uint64_t>, std::string)> answer;
-  size_t waiting = 0;
+  count_query query;
+  size_t waiting = 1;
   uint64_t keys = 0;
   std::string error{};
 
@@ -19,36 +20,51 @@ struct key_total {
     if (!problem.empty())
       error = problem;
     if (--waiting == 0)
-      answer(error.empty() ? std::optional<uint64_t>{keys} : std::nullopt, error);
+      query.answer(error.empty() ? std::optional<uint64_t>{keys} : std::nullopt, error);
   }
 };
 
-} // namespace
-
-void count_keys(listing_port& port, const count_query& query) {
+/// Asks the best owner of each partition, and ends one of the waits of `total`. The partitions of a node that is lost
+/// meanwhile are asked for again, up to `tries` times.
+void count_partitions(listing_port& port, const std::shared_ptr<key_total>& total,
+                      const std::vector<partition_id>& partitions, int tries) {
   const auto& nodes = port.nodes();
-  const auto* bucket = nodes.ring().find_bucket(query.bucket);
+  const auto* bucket = nodes.ring().find_bucket(total->query.bucket);
   if (bucket == nullptr)
-    return query.answer(std::nullopt, "no such bucket");
+    return total->add(0, "no such bucket");
   auto place = [&](node_id node) {
     return std::tuple{bucket->zones.local_r && nodes.distances().is_remote(node),
                       nodes[node].relayed || nodes[node].is_late, nodes.distances().rank(node)};
   };
   std::map<std::pair<node_id, size_t>, count_request> requests;
-  for (uint32_t p = 0; p < nodes.ring().partitions(); ++p) {
-    auto partition = static_cast<partition_id>(p);
+  for (auto partition : partitions) {
     auto owners = nodes.ring().owners_of(partition, *bucket);
     std::stable_sort(owners.begin(), owners.end(), [&](node_id a, node_id b) { return place(a) < place(b); });
     auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return nodes[o].usable; });
     if (owner == owners.end())
-      return query.answer(std::nullopt, fmt::format("NOQUORUM no owner of partition {} is reachable", p));
+      return total->add(0, fmt::format("NOQUORUM no owner of partition {} is reachable", partition));
     auto& request = requests[{*owner, port.request_group(*owner, partition)}];
-    request.bucket = query.bucket;
+    request.bucket = bucket->id;
     request.partitions.push_back(partition);
   }
-  auto total = std::make_shared<key_total>(key_total{query.answer, requests.size()});
+  total->waiting += requests.size();
   for (const auto& [where, request] : requests)
-    port.count(where.first, request, [total](uint64_t keys, const std::string& error) { total->add(keys, error); });
+    port.count(
+        where.first, request,
+        [&port, total, tries, node = where.first, asked = request.partitions](uint64_t keys, const std::string& error) {
+          auto is_lost = !error.empty() && !port.nodes()[node].usable;
+          is_lost&& tries > 1 ? count_partitions(port, total, asked, tries - 1) : total->add(keys, error);
+        });
+  total->add(0, {});
+}
+
+} // namespace
+
+void count_keys(listing_port& port, const count_query& query) {
+  constexpr int tries_max = 4;
+  std::vector<partition_id> all(port.nodes().ring().partitions());
+  std::iota(all.begin(), all.end(), partition_id{0});
+  count_partitions(port, std::make_shared<key_total>(key_total{query}), all, tries_max);
 }
 
 } // namespace crema
