@@ -293,7 +293,7 @@ struct scrub_found {
   uint64_t hidden_hash = 0;    ///< A hash of the deleted and expired keys that were omitted. 0: none was.
   // In a causal bucket, what a session would learn by reading these keys.
   timestamp hidden_latest = 0;
-  std::string hidden_past;
+  std::string hidden_past{};
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_found& x) {

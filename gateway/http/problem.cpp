@@ -48,6 +48,7 @@ const std::vector<problem_kind>& all_problems() {
       {"busy", status::service_unavailable, "ask again later, with fewer requests at a time"},
       {"starting", status::service_unavailable, "ask again in a moment, or another node"},
       {"drained", status::service_unavailable, "ask the nodes that the message names"},
+      {"needs_upgrade", status::service_unavailable, "upgrade all members ('crema ctl status' shows their releases)"},
       {"no_space", status::insufficient_storage,
        "delete keys, raise maxmemory, or add disk space ('crema ctl status' names the nodes)"},
       {"timeout", status::gateway_timeout, "retry; a write may have happened, so read the key first"},
@@ -88,6 +89,8 @@ problem problem_of(const failure& failed, bool write) {
     return make_problem("busy", std::move(message));
   case errc::no_space:
     return make_problem("no_space", std::move(message));
+  case errc::unknown_version:
+    return make_problem("needs_upgrade", std::move(message));
   default:
     return make_problem("failed", std::move(message));
   }

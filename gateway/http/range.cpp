@@ -53,6 +53,8 @@ std::variant<range_parameters, problem> read_range_parameters(const target& wher
                       name.substr(0, 64), has_quorums ? ", r, pr" : ""));
     }
   }
+  if (bounds.cursor == "0") // The first cursor of KV.RANGE.
+    bounds.cursor.reset();
   auto keys = bounds.to_span();
   if (!keys)
     return make_problem("bad_parameter", keys.error().text);
@@ -118,7 +120,7 @@ void data_service::read_range(const exchange_ptr& to, const acl::user_ptr& who) 
   if (const auto* wrong = std::get_if<problem>(&parameters))
     return fail_with(*wrong);
   if (auto supported = resp::check_range_support(env_); !supported)
-    return fail_with(make_problem("failed", supported.error().text));
+    return fail_with(make_problem("needs_upgrade", supported.error().text));
   auto told = session_of(to->asked());
   if (const auto* wrong = std::get_if<problem>(&told))
     return fail_with(*wrong);

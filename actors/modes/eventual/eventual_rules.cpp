@@ -125,7 +125,8 @@ void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const 
     return context_.refuse(source, op, errc::storage_failure, "an amendment of no value", answer);
   if (op.fallback)
     return context_.refuse(source, op, errc::no_quorum,
-                           "no owner can be reached, and a fallback node cannot change an expiry", answer);
+                           "no owner can be reached, and a fallback node cannot change an expiry or run GETDEL",
+                           answer);
   context_.write_now(answer);
   auto stored = context_.objects().get(at.node.id(), op.key);
   if (!stored.what.ok())
