@@ -331,8 +331,8 @@ TEST(Scan, AsksItsPeersForAnUnknownCursor) {
 
 TEST(Scan, TakesItsQuorumsFromItsOptionsAndThenFromTheConnection) {
   dialogue d;
-  auto levels_of = [&d](std::vector<std::string> command) {
-    d.send(std::move(command));
+  auto levels_of = [&d](const std::vector<std::string>& command) {
+    d.send(command);
     auto first = d.port.questions.front().as<key_query>();
     while (!d.port.questions.empty()) {
       auto x = d.port.take_question();
