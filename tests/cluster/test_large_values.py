@@ -4,7 +4,7 @@ import contextlib
 import pathlib
 import random
 
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SLOWNESS, ClusterCase, amount, shortened, wait_until
 
 BUCKETS = [{"name": "strong", "db": 0, "mode": "strong", "durability": "interval"}, {"name": "lww", "db": 1},
            {"name": "causal", "db": 2, "mode": "causal"}]
@@ -46,11 +46,12 @@ class LargeValues(ClusterCase):
                 for key in range(0, KEYS, 2):
                     self.assertTrue(client.call("GET", key) == (None if key % 4 else value(db, key)), key)
 
+    @shortened
     def test_siblings_beyond_the_size_of_a_message_are_copied_read_and_merged(self):
         cluster = self.cluster(buckets=[{"name": "drafts", "db": 0, "conflict": "siblings"}], partitions=8,
-                               timeouts={"read_ms": 20000, "write_ms": 20000})
+                               timeouts={"read_ms": 20000, "write_ms": 20000}, peers={"suspect_after_ms": 10000})
         wait_until(lambda: all(isinstance(node.ask("KV.GET", "draft", "R", "all"), list) for node in cluster), 30 * SLOWNESS, "all serve")
-        drafts = [bytes([number]) * (12 << 20) for number in range(6)]
+        drafts = [bytes([number]) * (amount(12, 2) << 20) for number in range(6)]
         for node in cluster:
             node.terminate()
         for number, node in enumerate(cluster):  # Each node takes two values that the others do not know.
@@ -65,7 +66,8 @@ class LargeValues(ClusterCase):
             self.assertEqual(node.ctl("sync-point", timeout=120 * SLOWNESS).returncode, 0)
         context, values = cluster["n1"].ask("KV.GET", "draft", "R", "all", timeout=60 * SLOWNESS)
         self.assertTrue(sorted(values) == drafts)
-        self.assert_error(cluster["n2"].ask("KV.PUT", "draft", "more"), "TOOBIG", "siblings")
+        if sum(map(len, drafts)) > 32 << 20:
+            self.assert_error(cluster["n2"].ask("KV.PUT", "draft", "more"), "TOOBIG", "siblings")
         self.assertIsInstance(cluster["n2"].ask("KV.PUT", "draft", "merged", "CONTEXT", context), bytes)
         self.assertEqual(cluster["n3"].ask("KV.GET", "draft", timeout=60 * SLOWNESS)[1], [b"merged"])
         self.assertEqual(sum(node.log_text().count("connection lost") for node in cluster), lost_links)
