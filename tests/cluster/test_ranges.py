@@ -73,7 +73,9 @@ class Ranges(ClusterCase):
         self.assertEqual("Crema-Session" in first.headers, bucket.startswith("causal"))
         rest = http_range(node, bucket, prefix="{s}:", reverse="true", after="{s}:07", cursor=first.json()["next"]).json()
         self.assertEqual(([x["value"] for x in rest["items"]], rest["next"]), (["v9", "v8"], None))
-        for wrong in {}, {"prefix": "s"}, *({"prefix": "{s}", name: "0"} for name in ("limit", "cursor", "reverse", "to", "r", "other")):
+        self.assertEqual(http_range(node, bucket, prefix="{s}", limit=0).json()["code"], "bad_parameter")
+        self.assertEqual(http_range(node, bucket, prefix="{s}", cursor=0).status, 200)
+        for wrong in {}, {"prefix": "s"}, *({"prefix": "{s}", name: "x"} for name in ("limit", "cursor", "reverse", "to", "r", "other")):
             self.assertEqual(http_range(node, bucket, **wrong).json()["code"], "bad_parameter", wrong)
 
     def check_siblings(self, n1, n2):
