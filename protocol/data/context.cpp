@@ -40,12 +40,11 @@ std::optional<dot_clock> decode_context(vnode_id where, std::string_view token, 
   if (in.ok() && made_for.partition != where.partition)
     return refuse("belongs to another partition: a context is good only for the key it was read with");
   auto seen = dot_clock::decode(in);
-  auto is_marked = seen && in.ok() && !in.finished();
-  if (is_marked && (mark == 0 || in.varint() != mark) && in.ok())
-    return refuse("belongs to another key: a context is good only for the key it was read with");
+  auto made_with = seen && mark != 0 && !in.finished() ? in.varint() : mark;
   if (!seen || !in.finished())
     return refuse("malformed");
-  return seen;
+  // Released programs may pass the context of another key. Its client has seen nothing of this one.
+  return made_with == mark ? seen : dot_clock{};
 }
 
 } // namespace crema::protocol

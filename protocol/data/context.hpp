@@ -22,7 +22,7 @@ uint32_t context_mark(std::string_view key);
 std::string encode_context(vnode_id where, const dot_clock& seen, uint32_t mark = 0);
 
 /// @returns nothing, and in `why` the reason in words ("checksum does not match", "belongs to another bucket", ...), if
-/// the token is damaged, too long (context_bytes_max), or made for another vnode or mark.
+/// the token is damaged, too long (context_bytes_max), or made for another vnode. With another mark it is empty.
 std::optional<dot_clock> decode_context(vnode_id where, std::string_view token, std::string& why, uint32_t mark = 0);
 
 } // namespace crema::protocol

@@ -64,8 +64,11 @@ class Siblings(ClusterCase):
 
     def test_a_context_works_only_for_its_bucket_and_partition(self):
         cluster = self.cluster()
-        context = cluster["n1"].ask("KV.PUT", "{a}1", "x", db=1)
+        cluster["n1"].ask("KV.PUT", "{a}2", "unread", db=1)
+        cluster["n1"].ask("KV.PUT", "{a}1", "x", db=1)
+        context = cluster["n1"].ask("KV.GET", "{a}1", db=1)[0]
         self.assertIsInstance(cluster["n2"].ask("KV.PUT", "{a}2", "x", "CONTEXT", context, db=1), bytes)
+        self.assertEqual(values_everywhere(cluster, "{a}2"), [[b"unread", b"x"]] * 3)
         self.assert_error(cluster["n2"].ask("KV.PUT", "{a}1", "x", "CONTEXT", context, db=0), "ERR", "invalid context")
         self.assert_error(cluster["n2"].ask("KV.PUT", "{b}1", "x", "CONTEXT", context, db=1), "ERR", "invalid context")
         middle = len(context) // 2

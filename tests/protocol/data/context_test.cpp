@@ -25,8 +25,7 @@ TEST(Context, WithAMarkFitsOnlyItsKey) {
   std::string why;
   auto token = encode_context(here, some_clock(), context_mark("{t}a"));
   EXPECT_EQ(decode_context(here, token, why, context_mark("{t}a")), some_clock());
-  EXPECT_FALSE(decode_context(here, token, why, context_mark("{t}b")));
-  EXPECT_NE(why.find("another key"), std::string::npos);
+  EXPECT_EQ(decode_context(here, token, why, context_mark("{t}b")), dot_clock{});
   EXPECT_EQ(decode_context(here, encode_context(here, some_clock()), why, context_mark("{t}b")), some_clock());
 }
 
