@@ -235,9 +235,13 @@ void find_request_of_amendment(const evidence& e, const key_model& k, write_reco
   auto has_value = [&w](const write_record& x) { return x.id == w.amends.id && x.value == w.value; };
   const auto* found = first_where(k.amending, is_request);
   // While a member runs an older release, a removal is an amendment that expires at once.
-  auto may_be_removal = !w.remove &&
-                        any_of(k.amending, [&](size_t i) { return e.operations[i].result != outcome::ok; }) &&
-                        w.expires_at <= e.faults.highest_wall_ms({}, w.at);
+  auto may_have_removed = [&](size_t i) {
+    const auto& op = e.operations[i];
+    return op.result != outcome::ok && op.invoked <= w.at &&
+           w.expires_at <=
+               std::max(op.wall_invoked + milliseconds_of(w.at - op.invoked) + 1, e.faults.highest_wall_ms({}, w.at));
+  };
+  auto may_be_removal = !w.remove && any_of(k.amending, may_have_removed);
   if ((found == nullptr && !may_be_removal) || (!w.remove && none_of(k.writes, has_value)))
     out.push_back({"writes are what was asked for",
                    fmt::format("{}: no client asked for the amendment {}", name_of(k, e), name_of(w, e)), w.at});
