@@ -65,7 +65,7 @@ private:
   bool may_have_lost(const read& r, std::string_view stored) const;
 
   // read_queue_ranges.cpp
-  enum class row_access : uint8_t { none, read, write }; ///< What a range read may do with the rows of large keys.
+  enum class row_access : uint8_t { none, read, write }; ///< A range read's access to the rows of large keys.
   enum class range_outcome : uint8_t { answered, needs_disk, needs_rows };
   replica_answer empty_page(const replica_op& op, conflict_rule rule) const;
   void answer_ranges(std::vector<read>* kept, const answer_fn& answer);

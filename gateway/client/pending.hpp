@@ -40,7 +40,7 @@ struct pending_command {
   size_t bytes = 0;         ///< The length of the command, for the limit on bytes in flight.
   uint64_t hash = 0;        ///< The hash of the first key.
   std::vector<uint64_t> more_hashes{};
-  std::shared_ptr<const quorum_choice> quorums{}; ///< Those of the connection when the command arrived. Null: none.
+  std::shared_ptr<const quorum_choice> quorums{}; ///< The connection's KV.QUORUM at arrival. Null: none was set.
   std::string text;
   std::unique_ptr<reply_steps> rest{}; ///< Follows `text`. Null unless the reply is longer than one step.
 

@@ -88,7 +88,7 @@ private:
   std::pair<uint64_t, std::string> shared_past_; // The last command that wrote several keys, and the past of them all.
 };
 
-/// What a listing has to know of a session. @param prefix the client is shown only keys that begin with it.
+/// Adds the session's dependencies to a listing's query. @param prefix all listed keys begin with it.
 void tell_seen(key_query& query, causal_session& session, const environment& env, std::string_view prefix = {});
 
 std::string token_of(causal_session& session, environment& env);

@@ -377,7 +377,7 @@ private:
   std::optional<node_id> has_it_; // The last owner that answered.
   uint32_t tries_ = 0;            // The number of failed tries.
   uint32_t pause_ = 0;            // The number of reminders until the next try.
-  std::unique_ptr<protocol::causal::range_past> page_; // What a range read shows.
+  std::unique_ptr<protocol::causal::range_past> page_; // The dependencies of a range read's page.
   // The write.
   std::optional<client_reply> written_; // The reply, while it waits for the other owners.
   size_t lingered_ = 0;                 // The number of reminders for which it has waited.

@@ -249,10 +249,10 @@ private:
   uint64_t limit_ = 0;          // The client's.
   protocol::read_repair repair_ = protocol::read_repair::none;
   mutable std::optional<node_id> older_;
-  std::list<page_answer> answers_; // Of this try. The pages point into the bytes, which must not move.
+  std::list<page_answer> answers_; // The present try's answers. A list, because each page points into its bytes.
   protocol::range_item_reader items_;
   std::map<std::string, node_id, std::less<>> leaders_; // See repairs_of_leader().
-  size_t awaited_repairs_ = 0;                          // Of all tries.
+  size_t awaited_repairs_ = 0;                          // The running repairs, including those of earlier tries.
   bool waits_ = false;                                  // This try has its pages, and waits for repairs.
   std::optional<client_reply> reply_;
 };

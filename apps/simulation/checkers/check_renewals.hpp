@@ -1,4 +1,4 @@
-// What GETEX and GETDEL promise: their reply is a read, and a renewed value stays readable until its new deadline.
+// Checks the replies of GETEX and GETDEL as reads, and that a renewed value stays readable until its new deadline.
 #pragma once
 
 #include "apps/simulation/checkers/model.hpp"

@@ -40,7 +40,7 @@ struct write_record {
   timestamp time = 0;
   protocol::expiry_ms expires_at = 0;
   std::string value;
-  protocol::write_place amends{};      ///< Of an EXPIRE: the write whose value it is. Time 0: it is none.
+  protocol::write_place amends{};      ///< The write that this one amends. Time 0: this is no amendment.
   protocol::dot_clock replaces;        ///< Siblings only.
   size_t operation = history::none;    ///< The client's request; unknown of removes, which have no name.
   bool closed = false;                 ///< Lost everywhere; in the end its dot is known as a write without effect.
