@@ -11,6 +11,13 @@ std::string just_before(std::string_view key) {
   return key.back() == '\0' ? head : behind_prefix(head + static_cast<char>(key.back() - 1));
 }
 
+std::string end_of_prefix(std::string_view prefix) {
+  std::string end{prefix.substr(0, prefix.find_last_not_of('\xFF') + 1)};
+  if (!end.empty())
+    end.back() = static_cast<char>(end.back() + 1);
+  return end;
+}
+
 pattern_prefix prefix_of_pattern(std::string_view pattern, size_t bytes_max) {
   std::string prefix;
   size_t at = 0;
@@ -26,13 +33,7 @@ pattern_prefix prefix_of_pattern(std::string_view pattern, size_t bytes_max) {
 listed_range range_of_pattern(std::string_view pattern) {
   constexpr size_t prefix_bytes_max = 1024; // The range is sent to every partition.
   auto [prefix, is_whole] = prefix_of_pattern(pattern, prefix_bytes_max);
-  listed_range range{just_before(prefix), prefix};
-  if (is_whole)
-    return range;
-  range.until.erase(prefix.find_last_not_of('\xFF') + 1);
-  if (!range.until.empty())
-    range.until.back() = static_cast<char>(range.until.back() + 1);
-  return range;
+  return {just_before(prefix), is_whole ? prefix : end_of_prefix(prefix)};
 }
 
 } // namespace crema

@@ -35,6 +35,9 @@ using scan_series = std::shared_ptr<void>;
 std::string behind_prefix(std::string_view prefix);
 /// A string below the key, with the same exception for the keys between the two. Empty if the key is.
 std::string just_before(std::string_view key);
+/// The least string above all that begin with the prefix. Empty: there is none.
+std::string end_of_prefix(std::string_view prefix);
+
 /// The literal characters with which a glob pattern begins, without their escapes.
 struct pattern_prefix {
   std::string text;

@@ -26,9 +26,7 @@ size_t keys_per_round(const protocol::bucket& bucket, key_scan::kind what) {
 /// behind a wildcard tells nothing, because the wildcard may match an earlier brace.
 std::optional<uint16_t> slot_of_pattern(std::string_view pattern) {
   auto [prefix, is_whole] = prefix_of_pattern(pattern, key_bytes_max);
-  auto open = prefix.find('{');
-  auto close = prefix.find('}', open);
-  if (!is_whole && (close == std::string::npos || close == open + 1))
+  if (!is_whole && protocol::hash_tag_of(prefix).empty())
     return std::nullopt;
   return protocol::slot_of(prefix);
 }

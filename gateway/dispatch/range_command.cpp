@@ -11,9 +11,6 @@ namespace crema::gateway::resp {
 
 namespace {
 
-/// As with SCAN, the first and the last cursor.
-constexpr std::string_view no_range_cursor = "0";
-
 struct range_options {
   protocol::range_query query;
   quorum_choice quorums;
@@ -58,8 +55,6 @@ result<range_options> parse_range(const call& c) {
       CREMA_CHECK(take_range_option(c, in, bounds, options));
   if (options.query.with_contexts && c.client.via().is_atomic())
     return fail("ERR a strong bucket has no siblings");
-  if (bounds.cursor == no_range_cursor)
-    bounds.cursor.reset();
   auto keys = bounds.to_span();
   if (!keys)
     return fail("ERR " + keys.error().text);
@@ -76,7 +71,7 @@ struct range_form {
 /// A value is written as by MGET, or with `with_siblings` as by KV.GET.
 void write_range(writer& out, const protocol::range_page& page, range_form form) {
   out.array(2);
-  out.bulk(page.ended_at().empty() ? no_range_cursor : protocol::range_cursor(page.ended_at(), form.reverse));
+  out.bulk(page.ended_at().empty() ? protocol::no_range_cursor : protocol::range_cursor(page.ended_at(), form.reverse));
   out.array(2 * page.size());
   page.for_each([&](const protocol::range_item& x) {
     out.bulk(x.key);

@@ -53,8 +53,6 @@ std::variant<range_parameters, problem> read_range_parameters(const target& wher
                       name.substr(0, 64), has_quorums ? ", r, pr" : ""));
     }
   }
-  if (bounds.cursor == "0") // The first cursor of KV.RANGE.
-    bounds.cursor.reset();
   auto keys = bounds.to_span();
   if (!keys)
     return make_problem("bad_parameter", keys.error().text);

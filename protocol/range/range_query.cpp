@@ -3,6 +3,7 @@
 #include "base/bytes.hpp"
 #include "base/listed_range.hpp"
 #include "base/types.hpp"
+#include "protocol/ring/slot.hpp"
 #include "protocol/sealed_text.hpp"
 
 namespace crema::protocol {
@@ -10,19 +11,6 @@ namespace crema::protocol {
 namespace {
 
 constexpr std::string_view range_cursor_prefix = "r1";
-
-/// True if all keys with this prefix have one hash tag, by the rule of slot_of().
-bool has_whole_tag(std::string_view prefix) {
-  auto open = prefix.find('{'), close = prefix.find('}', open);
-  return close != std::string_view::npos && close > open + 1;
-}
-
-/// The least string above all that begin with the prefix. @pre The prefix has a byte below 0xFF.
-std::string end_of_prefix(std::string_view prefix) {
-  std::string end{prefix.substr(0, prefix.find_last_not_of('\xFF') + 1)};
-  end.back() = static_cast<char>(end.back() + 1);
-  return end;
-}
 
 } // namespace
 
@@ -52,7 +40,7 @@ std::optional<range_query> range_query::decode(std::string_view bytes) {
 }
 
 result<key_span> range_bounds::to_span() const {
-  if (!has_whole_tag(prefix))
+  if (hash_tag_of(prefix).empty())
     return fail("the prefix of a range must contain a whole hash tag, as in {sensor:7}: only keys with one tag lie "
                 "sorted in one partition");
   if ((from && after) || (to && before))
@@ -69,7 +57,7 @@ result<key_span> range_bounds::to_span() const {
     keys.raise_low(from ? *from : *after, from.has_value());
   if (to || before)
     keys.lower_high(to ? *to : *before, to.has_value());
-  if (!cursor)
+  if (!cursor || cursor == no_range_cursor)
     return keys;
   std::string why;
   auto place = unseal(range_cursor_prefix, *cursor, 2 * key_bytes_max, why);

@@ -25,12 +25,15 @@ struct range_query {
   static std::optional<range_query> decode(std::string_view bytes);
 };
 
+/// As with SCAN, the first and the last cursor.
+constexpr std::string_view no_range_cursor = "0";
+
 /// The keys that a client asks for, in its own terms.
 struct range_bounds {
   std::string_view prefix;
   std::optional<std::string_view> from{}, after{}, to{}, before{};
   bool reverse = false;
-  std::optional<std::string_view> cursor{}; ///< From range_cursor().
+  std::optional<std::string_view> cursor{}; ///< From range_cursor(), or no_range_cursor.
 
   /// Every key of the result begins with the prefix. The text of a failure has no error code.
   result<key_span> to_span() const;

@@ -28,14 +28,14 @@ uint16_t crc16(std::string_view bytes) {
   return static_cast<uint16_t>(crc);
 }
 
+std::string_view hash_tag_of(std::string_view key) {
+  auto open = key.find('{'), close = key.find('}', open);
+  return close != std::string_view::npos ? key.substr(open + 1, close - open - 1) : std::string_view{};
+}
+
 uint16_t slot_of(std::string_view key) {
-  auto open = key.find('{');
-  if (open != std::string_view::npos) {
-    auto close = key.find('}', open + 1);
-    if (close != std::string_view::npos && close != open + 1)
-      key = key.substr(open + 1, close - open - 1);
-  }
-  return crc16(key) % slot_count;
+  auto tag = hash_tag_of(key);
+  return crc16(tag.empty() ? key : tag) % slot_count;
 }
 
 bool valid_partition_count(uint64_t partitions) {
