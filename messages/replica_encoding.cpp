@@ -70,7 +70,7 @@ bool op_layout(Io& io, Op& x) {
       io(context);
     if (io.since(first_with_sites))
       io(sole_source);
-    if (what == kind::put && has_context && io.since(first_with_message_pieces))
+    if (what == kind::put && has_context && io.since(first_with_sibling_bounds))
       io(ignores_limit);
     return what == kind::put || io.since(first_with_amendments);
   case kind::apply:

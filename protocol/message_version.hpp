@@ -33,7 +33,8 @@ namespace crema {
 ///   30  convergent types, transactions across partitions, and scripts that are sent as their digest
 ///   31  slow and damaged nodes, the counts of a strong partition in its copies and scrubs, victims that are ranked
 ///       across partitions, disabled commands, events, and the expiry periods and large keys of convergent types
-///   32  vacating by partition, damage that is confined to vnodes, and roll calls
+///   32  vacating by partition, damage that is confined to vnodes, roll calls, large messages in pieces, range
+///       reads, the amendments of siblings, and contexts that are marked with their key
 constexpr uint16_t message_version_oldest = 12;
 constexpr uint16_t message_version_newest = 32;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
@@ -64,7 +65,8 @@ constexpr uint16_t first_with_sites = 31, first_with_sharding_jobs = 31;
 constexpr uint16_t first_with_lock_modes = 31, first_with_read_rounds = 31, first_with_cluster_clients = 31;
 constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31, first_with_victim_offers = 31;
 constexpr uint16_t first_with_partial_vacating = 32, first_with_damaged_vnodes = 32;
-constexpr uint16_t first_with_message_pieces = 32;
+constexpr uint16_t first_with_message_pieces = 32, first_with_sibling_bounds = 32;
+constexpr uint16_t first_with_owner_quorums = 32, first_with_context_marks = 32;
 /// The delta of a causal increment has the dependencies of the earlier increments that its total includes.
 constexpr uint16_t first_with_counted_pasts = 32;
 constexpr uint16_t first_with_score_bounds = 32;

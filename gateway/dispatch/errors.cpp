@@ -55,6 +55,12 @@ unexpected needs_strong_bucket(std::string_view what, std::string_view or_else) 
               ": SELECT one, or create one with `crema ctl bucket create NAME mode=strong`");
 }
 
+std::optional<std::string> need_of_strong_bucket(std::string_view error) {
+  if (error.find(" needs a strong bucket") == std::string_view::npos)
+    return std::nullopt;
+  return std::string{error.substr(0, error.find(": SELECT"))};
+}
+
 result<void> check_key(std::string_view key) {
   if (key.empty())
     return fail("ERR empty key");

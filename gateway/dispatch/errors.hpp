@@ -3,6 +3,7 @@
 
 #include "base/result.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,9 @@ std::string error_line(const failure& failed);
 
 /// @param what a command, perhaps with an option. @param or_else another kind of bucket that would do.
 unexpected needs_strong_bucket(std::string_view what, std::string_view or_else = {});
+/// Recognizes such an error, also one that a replica has put into a command's reply. @returns it without the advice
+/// that only applies to RESP.
+std::optional<std::string> need_of_strong_bucket(std::string_view error);
 /// These two check the length.
 result<void> check_key(std::string_view key);
 result<void> check_value(std::string_view value);

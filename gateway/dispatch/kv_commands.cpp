@@ -90,7 +90,7 @@ void write_times(writer& out, const std::vector<client_value>& values) {
 }
 
 uint32_t context_mark_of(const call& c) {
-  return c.env.facts().all_speak(protocol::first_with_context_marks) ? protocol::context_mark(c.args[1]) : 0;
+  return c.env.facts().all_speak(first_with_context_marks) ? protocol::context_mark(c.args[1]) : 0;
 }
 
 completion_fn reply_context(const call& c) {

@@ -3,6 +3,7 @@
 #include "base/whole_number.hpp"
 #include "commands/collections/plain_collection.hpp"
 #include "commands/numbers.hpp"
+#include "gateway/context/environment.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/login.hpp"
@@ -251,8 +252,10 @@ std::optional<problem> may_begin(const acl::user& who, const protocol::bucket& b
   return denied;
 }
 
-read_step next_step(const acl::user& who, const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
-                    client_reply&& reply) {
+read_step next_step(const acl::user& who, const protocol::bucket& bucket, const resp::environment& env,
+                    key_operation& what, client_reply&& reply) {
+  auto partitions = env.opts().partitions;
+  what.marks_context = env.facts().all_speak(first_with_context_marks);
   if (!what.page.type.empty())
     return bucket.is_convergent() ? take_convergent_page(bucket, partitions, what, std::move(reply))
                                   : take_page(bucket, partitions, what, reply);

@@ -23,6 +23,7 @@ std::optional<problem> may_begin(const acl::user& who, const protocol::bucket& b
 
 /// Takes the reply to the last request of any operation. @returns the result, or the next request.
 std::variant<key_result, client_request> next_step(const acl::user& who, const protocol::bucket& bucket,
-                                                   uint32_t partitions, key_operation& what, client_reply&& reply);
+                                                   const resp::environment& env, key_operation& what,
+                                                   client_reply&& reply);
 
 } // namespace crema::gateway::http

@@ -159,8 +159,7 @@ struct data_service::single : std::enable_shared_from_this<single> {
   void take(client_reply&& reply) {
     service.keep_trace(bucket, who->name, what, std::exchange(began_us, service.env_.steady_us()), reply);
     session->seen.take({1, 0}, reply);
-    what.marks_context = service.env_.facts().all_speak(protocol::first_with_context_marks);
-    auto step = next_step(*who, bucket, service.env_.opts().partitions, what, std::move(reply));
+    auto step = next_step(*who, bucket, service.env_, what, std::move(reply));
     if (auto* request = std::get_if<client_request>(&step))
       return ask(std::move(*request));
     auto r = service.to_response(to->asked(), bucket, what.what == kind::get, std::get<key_result>(std::move(step)));

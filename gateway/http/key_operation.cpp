@@ -1,5 +1,6 @@
 #include "gateway/http/key_operation.hpp"
 
+#include "gateway/dispatch/errors.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/http/body_text.hpp"
 
@@ -14,8 +15,8 @@ namespace {
 /// @param error the error reply of a command, with its code.
 problem problem_of_command(const std::string& error) {
   auto code = error.substr(0, error.find(' ')), text = error.substr(error.find(' ') + 1);
-  if (text.find("needs a strong bucket") != std::string::npos)
-    return make_problem("needs_strong_bucket", text.substr(0, text.find(": SELECT")));
+  if (auto need = resp::need_of_strong_bucket(text))
+    return make_problem("needs_strong_bucket", std::move(*need));
   return make_problem(code == "TOOBIG"                       ? "too_big"
                       : code == "OOM"                        ? "no_space"
                       : code == "BUSY"                       ? "busy"

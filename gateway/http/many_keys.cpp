@@ -111,8 +111,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
 
   void advance(size_t place, client_reply&& reply) {
     service.keep_trace(bucket, who->name, operations[place], began_us, reply);
-    operations[place].marks_context = service.env_.facts().all_speak(protocol::first_with_context_marks);
-    auto step = next_step(*who, bucket, service.env_.opts().partitions, operations[place], std::move(reply));
+    auto step = next_step(*who, bucket, service.env_, operations[place], std::move(reply));
     auto* request = std::get_if<client_request>(&step);
     if (request == nullptr)
       return note(place, std::get<key_result>(std::move(step)));

@@ -1,6 +1,7 @@
 #include "gateway/http/parameters.hpp"
 
 #include "base/whole_number.hpp"
+#include "gateway/dispatch/kv_commands.hpp"
 #include "gateway/http/collection_page.hpp"
 
 #include <fmt/format.h>
@@ -55,18 +56,17 @@ std::optional<problem> read_batch_parameters(const target& where, const protocol
 
 std::optional<problem> read_quorum(const resp::quorum_choice::option& which, const std::string& text,
                                    const protocol::bucket& bucket, resp::quorum_choice& quorums) {
-  auto parsed = which.parse(text);
-  auto most = std::min(bucket.n, protocol::copies_max);
-  if (!parsed || !parsed->resolve(most, 1))
-    return make_problem("bad_parameter",
-                        fmt::format("{}={} (allowed: one, quorum, all, local, or {} to {})", which.name,
-                                    text.substr(0, 64), which.counts_owners ? 0 : 1, most));
-  if (parsed->is_local() && bucket.zones.n_per_zone == 0)
+  if (auto level = resp::parse_level(bucket, which, text)) {
+    quorums.*which.level = *level;
+    return std::nullopt;
+  }
+  if (which.parse(text).value_or(protocol::quorum_level{}).is_local())
     return make_problem(
         "bad_parameter",
         fmt::format("{}=local needs replicas in each zone: bucket '{}' has no n_per_zone", which.name, bucket.name));
-  quorums.*which.level = *parsed;
-  return std::nullopt;
+  return make_problem("bad_parameter", fmt::format("{}={} (allowed: one, quorum, all, local, or {} to {})", which.name,
+                                                   text.substr(0, 64), which.counts_owners ? 0 : 1,
+                                                   std::min(bucket.n, protocol::copies_max)));
 }
 
 std::optional<problem> read_ttl(const std::string& name, const std::string& text, uint64_t& ttl_ms) {

@@ -11,9 +11,6 @@
 
 namespace crema::protocol {
 
-/// Nodes with older messages refuse a context that is marked with its key.
-constexpr uint16_t first_with_context_marks = 32;
-
 /// A short hash of the key, which is never 0.
 uint32_t context_mark(std::string_view key);
 

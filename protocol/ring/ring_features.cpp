@@ -23,8 +23,6 @@ bool adds_crdt_bucket(const ring& before, const ring& after) {
                 [&before](const bucket& b) { return b.is_convergent() && before.find_bucket(b.id) == nullptr; });
 }
 
-constexpr uint16_t first_with_owner_quorums = 32;
-
 /// A refusal names the first row that applies.
 constexpr ring_feature ring_features[] = {
     {first_with_eviction, ring_format::plain, in_ring<&ring::uses_eviction>, nullptr, "eviction needs"},
