@@ -50,10 +50,8 @@ size_t due_pruner::prune(held_vnode& at, size_t work_max) {
 }
 
 size_t due_pruner::examine(held_vnode& at, timestamp due, std::string_view key) {
-  // The store would join a busy key's siblings anew for each of its many entries.
   auto id = at.node.id();
-  auto stored =
-      at.node.rule() == conflict_rule::siblings ? commit_.objects().get(id, key) : commit_.store().get(id, key);
+  auto stored = commit_.read_for_upkeep(at.node, key);
   if (!stored.what.ok()) {
     commit_.fail(stored.what.error);
     return 0;

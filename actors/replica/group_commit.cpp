@@ -61,6 +61,18 @@ bool group_commit::make_room(const answer_fn& answer) {
   return true;
 }
 
+storage::store::read_result group_commit::read_for_upkeep(const protocol::vnode& at, std::string_view key) {
+  return at.rule() == conflict_rule::siblings ? objects_.get(at.id(), key) : store_->get(at.id(), key);
+}
+
+protocol::dot_clock group_commit::readable_clock(const protocol::vnode& at) const {
+  auto readable = at.clock();
+  for (const auto& [place, logged] : objects_.logged())
+    if (place == at.id())
+      readable.remove(logged);
+  return readable;
+}
+
 void group_commit::note_unwritten() {
   unwritten_.clear();
   if (waiting())

@@ -5,6 +5,7 @@
 #include "base/result.hpp"
 #include "base/tunable.hpp"
 #include "messages/replica.hpp"
+#include "protocol/data/vnode.hpp"
 #include "protocol/ring/bucket.hpp"
 #include "storage/cached_store.hpp"
 
@@ -41,6 +42,11 @@ public:
   const std::shared_ptr<storage::store>& shared_store() const { return store_; }
   /// All reads and writes of objects go through this cache.
   storage::cached_store& objects() { return objects_; }
+  /// Reads an object for the cleaning of due entries, which should not fill the cache. Siblings go through the cache
+  /// all the same, because the store would join those of a busy key anew for each of its many entries.
+  storage::store::read_result read_for_upkeep(const protocol::vnode& at, std::string_view key);
+  /// The clock without the dots that the batch has logged and not yet written.
+  protocol::dot_clock readable_clock(const protocol::vnode& at) const;
   storage::write_batch& batch() const { return batch_; }
   /// The answers to the writes in the batch.
   std::vector<write_answer>& writes() { return writes_; }

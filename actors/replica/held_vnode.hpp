@@ -93,14 +93,6 @@ struct held_vnode {
     sound_state = x;
     state = lost.empty() ? x : protocol::vnode_state::damaged;
   }
-  /// The clock without the dots that a batch has logged and not yet written.
-  protocol::dot_clock clock_without(const std::vector<std::pair<vnode_id, dot>>& logged) const {
-    auto readable = node.clock();
-    for (const auto& [place, unwritten] : logged)
-      if (place == node.id())
-        readable.remove(unwritten);
-    return readable;
-  }
   bool whole() const { return protocol::is_whole(state); }
   bool recovers() const { return after_crash && state == protocol::vnode_state::catching_up; }
   void count_held(std::string_view key, size_t object_bytes) {

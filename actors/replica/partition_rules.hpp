@@ -47,6 +47,8 @@ public:
   /// Changes whenever batch() has been written.
   uint64_t batch_number() const;
   storage::cached_store& objects() const;
+  /// The writes of the vnode that reads can see.
+  protocol::dot_clock readable_clock(const held_vnode& at) const;
   convergent_keys& convergent() const;
   /// Writes what is collected, so that the store can be read.
   void write_now(const answer_fn& answer) const;

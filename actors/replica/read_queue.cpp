@@ -196,13 +196,6 @@ std::optional<result<std::string>> read_queue::select_large(const read& r, std::
   return std::move(*selected);
 }
 
-protocol::dot_clock read_queue::readable_clock(const held_vnode& at) const {
-  auto readable = at.node.clock();
-  if (const auto* unwritten = commit_.unwritten(at.node.id()))
-    readable.subtract(*unwritten);
-  return readable;
-}
-
 replica_answer read_queue::refuse_as_unreadable(const read& r, const std::string& why) const {
   replica_answer a;
   a.request = r.request;
@@ -225,7 +218,7 @@ bool read_queue::lacks_summarized(const read& r, std::string_view stored) const 
   auto excerpt = protocol::past::decode(r.excerpt);
   if (!excerpt || excerpt->summaries().empty())
     return false;
-  auto readable = readable_clock(*r.at);
+  auto readable = commit_.readable_clock(r.at->node);
   // The writes behind the summary of a self-contained value reached this disk before that value.
   auto is_untouched =
       r.at->recovers() && !r.at->had_doubts && is_untouched_by_crash(*r.at, vnodes_.self(), r.sole_source);

@@ -56,8 +56,6 @@ private:
   std::optional<result<std::string>> select_large(const read& r, std::string_view key, std::string_view selection,
                                                   bool may_write, const answer_fn& answer);
   result<void> write_batch_first(const answer_fn& answer);
-  /// The writes that reads can see.
-  protocol::dot_clock readable_clock(const held_vnode& at) const;
   replica_answer refuse_as_unreadable(const read& r, const std::string& why) const;
   replica_answer refuse_as_recovering(const read& r) const;
   std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;

@@ -65,7 +65,7 @@ read_queue::range_outcome read_queue::read_range(const read& r, bool may_wait, r
     return refuse(refuse_as_unreadable(r, written.error().text));
   const auto& node = r.at->node;
   auto is_convergent = node.rule() == conflict_rule::crdt;
-  auto clock = readable_clock(*r.at);
+  auto clock = commit_.readable_clock(node);
   protocol::replica_page_writer page{*query, node.rule()};
   protocol::past dependencies;
   auto is_readable = true, has_one_source = true;

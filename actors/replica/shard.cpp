@@ -256,7 +256,7 @@ bool shard::has_sessions(bucket_id id) const {
 result<std::string> shard::clock_of(vnode_id id) {
   CREMA_TRY(const auto* at, vnodes_.find_whole(id));
   // A read repair takes a dot in this clock for a write that reads can see.
-  return at->clock_without(commit_.objects().logged()).encode();
+  return commit_.readable_clock(at->node).encode();
 }
 
 void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_fn& answer) {

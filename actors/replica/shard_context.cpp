@@ -16,6 +16,9 @@ void shard_context::reserve_time(timestamp time) const { parts_.clock.reserve_ti
 storage::write_batch& shard_context::batch() const { return parts_.commit.batch(); }
 uint64_t shard_context::batch_number() const { return parts_.commit.batches(); }
 storage::cached_store& shard_context::objects() const { return parts_.commit.objects(); }
+protocol::dot_clock shard_context::readable_clock(const held_vnode& at) const {
+  return parts_.commit.readable_clock(at.node);
+}
 convergent_keys& shard_context::convergent() const { return parts_.convergent; }
 void shard_context::write_now(const answer_fn& answer) const { parts_.commit.write_now(answer); }
 void shard_context::note_dots(held_vnode& at, uint64_t count) const { parts_.vnodes.note_dots(at, count); }

@@ -158,9 +158,7 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
       touched = {g.key};
     }
     read_ahead(id, due_entries, static_cast<size_t>(&g - due_entries.data()));
-    // The store would join a busy key's siblings anew for each of its many entries.
-    auto stored =
-        at.node.rule() == conflict_rule::siblings ? commit_.objects().get(id, g.key) : commit_.store().get(id, g.key);
+    auto stored = commit_.read_for_upkeep(at.node, g.key);
     if (!stored.what.ok()) {
       commit_.fail(stored.what.error);
       return due_entries.size();
