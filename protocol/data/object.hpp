@@ -126,6 +126,8 @@ std::string encode_siblings(const siblings_object& x);
 std::string encode_siblings(const siblings_view& x);
 std::optional<siblings_object> decode_siblings(std::string_view bytes);
 std::optional<siblings_view> view_siblings(std::string_view bytes);
+/// True if the object's tag says that it has amended siblings. The rest is not validated.
+bool has_amended_siblings(std::string_view bytes);
 
 // -- Join --
 

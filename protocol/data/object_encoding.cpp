@@ -286,4 +286,8 @@ std::string encode_siblings(const siblings_view& x) { return encode(x); }
 std::optional<siblings_object> decode_siblings(std::string_view bytes) { return decode<std::string>(bytes); }
 std::optional<siblings_view> view_siblings(std::string_view bytes) { return decode<std::string_view>(bytes); }
 
+bool has_amended_siblings(std::string_view bytes) {
+  return (byte_reader{bytes}.u8() & ~siblings_with_past) == (tag_siblings | siblings_with_amendments);
+}
+
 } // namespace crema::protocol

@@ -27,16 +27,16 @@ struct sibling_split {
   bool put_exceeds_bytes(size_t value_bytes) const {
     return value_bytes > replaced_bytes && kept_bytes + value_bytes > object_bytes_max;
   }
-};
 
-/// True if a read of `stored` would show nothing new to a client with this context: no sibling, and no remove that its
-/// session would have to depend on. Such a client may have the context of that read.
-inline bool has_seen_all(const siblings_view& stored, const dot_clock& context, vnode_id where, std::string_view key) {
-  if (planted(bug::context_closed_over_sibling))
-    return true;
-  auto dependencies = past::decode(stored.past);
-  return sibling_split{stored, context}.kept == 0 && dependencies && context.covers(dependencies->of_key(where, key));
-}
+  /// True if a read of `stored` would show nothing new to a client with this context: no sibling, and no remove that
+  /// its session would have to depend on. Such a client may have the context of that read.
+  bool has_seen_all(const siblings_view& stored, const dot_clock& context, vnode_id where, std::string_view key) const {
+    if (planted(bug::context_closed_over_sibling))
+      return true;
+    auto dependencies = kept == 0 ? past::decode(stored.past) : std::nullopt;
+    return dependencies && context.covers(dependencies->of_key(where, key));
+  }
+};
 
 /// Each write adds its dot to the context that it returns, and the writes of other keys leave a gap before that dot.
 /// Beyond this many gaps, a dot source closes them if the writer has_seen_all().

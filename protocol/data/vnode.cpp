@@ -70,10 +70,6 @@ dot_clock replaced_by(const dot& id, const dot_clock* context) {
   return replaced;
 }
 
-bool is_amendment(const siblings_view& delta) {
-  return any_of(delta.siblings, [](const sibling_view& s) { return s.is_amended(); });
-}
-
 /// Adds a remove to its own past, because a siblings object has no other record of its dot and time.
 std::string with_remove(std::string_view encoded, vnode_id where, std::string_view key, const dot& id, timestamp time) {
   auto all = past::decode(encoded).value_or(past{});
@@ -168,7 +164,7 @@ bool vnode::accepts(const dot& id, std::string_view delta) const {
   auto x = view_siblings(delta);
   if (!x || !x->amendments.empty() || any_of(x->siblings, [&id](const auto& s) { return s.last_write().id != id; }))
     return false;
-  return is_amendment(*x) ? x->seen.empty() : !x->seen.contains(id);
+  return has_amended_siblings(delta) ? x->seen.empty() : !x->seen.contains(id);
 }
 
 bool vnode::apply(const dot& id, std::string_view key, std::string_view delta, vnode_sink& sink) {
@@ -181,7 +177,7 @@ bool vnode::apply(const dot& id, std::string_view key, std::string_view delta, v
 void vnode::enter(const dot& id, std::string_view key, std::string_view delta, vnode_sink& sink) {
   // The stored object no longer names the known siblings that were replaced, so a merge must not add them again.
   std::string operand;
-  if (auto x = rule_ == conflict_rule::siblings ? view_siblings(delta) : std::nullopt; x && is_amendment(*x))
+  if (rule_ == conflict_rule::siblings && has_amended_siblings(delta))
     delta = operand = encode_siblings(without_known(*decode_siblings(delta), clock_));
   sink.merge(id_, key, delta);
   sink.log(id_, id, key);

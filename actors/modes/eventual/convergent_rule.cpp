@@ -225,6 +225,7 @@ private:
 
   struct planning {
     plan_queue::job job;
+    std::string read;
     std::optional<convergent::write_plan> plan;
     bool is_done = false;
   };
@@ -257,19 +258,20 @@ private:
   result<next_step> plan_write(const std::string& object, uint64_t now_ms) {
     constexpr protocol::tunable<size_t> large_bytes{8192, 40, 100};
     constexpr size_t large_per_batch = 8, stored_per_request_byte = 8;
-    planned_ = {program_ ? object : "", now_ms};
+    planned_ = {{}, now_ms};
     auto bytes = (program_ ? request().value.size() : 0) + object.size() / stored_per_request_byte;
     if (std::exchange(counts_.planned_at, context().now) != context().now)
       counts_.planned_bytes = 0;
     counts_.planned_bytes += bytes < large_bytes() ? bytes : 0;
     if (bytes < large_bytes() && counts_.planned_bytes < large_per_batch * large_bytes())
-      return on_plan(plan_of(request(), program_.get(), selection_, object, now_ms, op_.id));
+      return on_plan(plan_of(request(), program_.get(), selection_, object, now_ms, op_.id), object);
     if (!counts_.plans)
       counts_.plans = std::make_shared<plan_queue>([env = context().env] { return env->own_time(); });
     queued_ = std::make_shared<planning>();
-    queued_->job = [out = queued_.get(), asked = request(), program = program_, selection = selection_, object, now_ms,
+    queued_->read = object;
+    queued_->job = [out = queued_.get(), asked = request(), program = program_, selection = selection_, now_ms,
                     number = op_.id] {
-      out->plan = plan_of(asked, program.get(), selection, object, now_ms, number);
+      out->plan = plan_of(asked, program.get(), selection, out->read, now_ms, number);
       out->is_done = true;
     };
     counts_.plans->add(std::shared_ptr<plan_queue::job>{queued_, &queued_->job});
@@ -283,7 +285,7 @@ private:
     if (!waiting->is_done)
       counts_.plans->advance(context().now);
     if (waiting->is_done)
-      return on_plan(std::move(waiting->plan));
+      return on_plan(std::move(waiting->plan), waiting->read);
     queued_ = std::move(waiting);
     op_.read.extend(); // The write gets as much time as a read that waits for a busy disk.
     context().remind(op_);
@@ -294,7 +296,7 @@ private:
     return fail(errc::busy, "no turn on " + context().env->name + " before the deadline; nothing was written");
   }
 
-  result<next_step> on_plan(std::optional<convergent::write_plan> plan) {
+  result<next_step> on_plan(std::optional<convergent::write_plan> plan, const std::string& read) {
     if (!plan)
       return malformed_object();
     reply_.existed = plan->existed || (has_removed_part_ && reply_.existed);
@@ -317,6 +319,8 @@ private:
     adds_content_ = convergent::adds_content(plan->intent);
     intent_ = std::move(plan->intent);
     increments_ = std::move(plan->increments);
+    if (!increments_.empty())
+      planned_.read = read;
     return next_step::begin_write;
   }
 
@@ -370,7 +374,7 @@ private:
   struct {
     std::string read;
     uint64_t now_ms = 0;
-  } planned_; // The input of the program's last plan, or the answer that waits for a foreground repair.
+  } planned_; // The input of a plan with increments, or the answer that waits for a foreground repair.
   std::vector<convergent::planned_increment> increments_;
   std::string intent_;
   bool adds_content_ = false;

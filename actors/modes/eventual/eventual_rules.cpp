@@ -111,7 +111,7 @@ result<void> eventual_rules::check_siblings(const replica_op& op, const held_vno
   if (!op.remove && split.replaced == 0 && split.kept == siblings_warn) // Warns once as the number grows.
     context_.env().log->warn("bucket {}: a put adds to a key with {} siblings",
                              context_.ring().find_bucket(op.bucket)->name, split.kept);
-  if (context.count_gaps() > protocol::context_gaps_closed() && protocol::has_seen_all(*object, context, at.id, op.key))
+  if (context.count_gaps() > protocol::context_gaps_closed() && split.has_seen_all(*object, context, at.id, op.key))
     context.join(context_.readable_clock(at));
   return {};
 }
