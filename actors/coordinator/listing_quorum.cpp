@@ -53,8 +53,7 @@ std::optional<node_id> listing_quorum::next_fallback() {
     return std::nullopt;
   }
   for (auto node : nodes_.preference_list(partition_, bucket_))
-    if (nodes_.reachable(node) && !contains(owners_, node) && !contains(fallbacks_, node) &&
-        !(stays_in_zone_ && nodes_.distances().is_remote(node)))
+    if (nodes_.can_stand_in(node, stays_in_zone_) && !contains(owners_, node) && !contains(fallbacks_, node))
       return fallbacks_.emplace_back(node);
   return std::nullopt;
 }

@@ -73,6 +73,10 @@ public:
   bool reachable(node_id node) const;
   std::vector<bool> reachable(const std::vector<node_id>& nodes) const;
   const protocol::awaited_members& awaited() const { return awaited_; }
+  /// True if the node can be asked as a fallback. @param stays_in_zone the quorum is local.
+  bool can_stand_in(node_id node, bool stays_in_zone) const {
+    return reachable(node) && !(stays_in_zone && distances_.is_remote(node));
+  }
   const protocol::peer_distances& distances() const { return distances_; }
   void heard(node_id node, protocol::monotonic now) { at(node).heard = now; }
   /// The node has answered a read.

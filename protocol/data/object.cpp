@@ -179,6 +179,12 @@ siblings_object without_known(siblings_object expanded, const dot_clock& mine) {
 
 // -- Reading --
 
+void keep_live_siblings(siblings_view& object, uint64_t now_ms) {
+  erase_if(object.siblings, [now_ms](const sibling_view& x) { return expired(x.expires_at, now_ms); });
+  std::sort(object.siblings.begin(), object.siblings.end(),
+            [](const auto& a, const auto& b) { return a.time > b.time; });
+}
+
 timestamp newest_time(std::string_view object) {
   if (auto x = decode_lww(object))
     return x->time;

@@ -148,6 +148,9 @@ std::optional<std::string> join_encoded(std::string_view a, std::string_view b);
 /// True if both are lww registers and their join is `a`.
 bool supersedes(std::string_view a, std::string_view b);
 
+/// Leaves the siblings that a client is shown, the newest first. The result is not fit for a join or an encoding.
+void keep_live_siblings(siblings_view& object, uint64_t now_ms);
+
 /// Drops what `clock` covers from `seen`: a known dot that is no sibling has been replaced (spec.py, strip).
 void strip(siblings_object& object, const dot_clock& clock);
 

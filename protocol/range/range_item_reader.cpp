@@ -25,10 +25,9 @@ const range_item* range_item_reader::read(std::string_view key, std::string_view
 
 void range_item_reader::read_siblings(std::string_view object, uint64_t now_ms, bool with_context) {
   auto all = view_siblings(object).value_or(siblings_view{});
+  keep_live_siblings(all, now_ms);
   for (const auto& x : all.siblings)
-    if (!expired(x.expires_at, now_ms))
-      item_.values.push_back({x.value, x.expires_at, x.time});
-  std::sort(item_.values.begin(), item_.values.end(), [](const auto& a, const auto& b) { return a.time > b.time; });
+    item_.values.push_back({x.value, x.expires_at, x.time});
   if (with_context)
     item_.context = context_ = all.seen.encode();
 }

@@ -101,7 +101,7 @@ public:
     if (what == action::spread)
       planned_ = {std::move(*leading), now_ms};
     for (auto [stale, source] : read_.repairs())
-      op_.read.await_repair(stale, source);
+      op_.read.begin_repair(request().key, stale, source, true);
     return next_step::wait;
   }
 

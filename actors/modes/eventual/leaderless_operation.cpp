@@ -10,8 +10,8 @@ session_rule no_session; // Has no state.
 
 } // namespace
 
-void operation_part::ask_for_repair(node_id stale, node_id source, bool is_awaited) {
-  context().port.repair({op_.vnode(), request().key, stale, source, is_awaited ? op_.id : 0});
+void operation_part::ask_for_repair(node_id stale, node_id source) {
+  context().port.repair({op_.vnode(), request().key, stale, source, 0});
 }
 
 std::string operation_part::use_format(protocol::stored_format::id format) {

@@ -19,8 +19,8 @@ public:
 protected:
   inline operation_context& context() const;
   inline client_request& request() const;
-  /// Makes `stale` copy the key from `source`. @param is_awaited on_repaired() is called at the end.
-  void ask_for_repair(node_id stale, node_id source, bool is_awaited = false);
+  /// Makes `stale` copy the request's key from `source`, without waiting for that.
+  void ask_for_repair(node_id stale, node_id source);
   /// Asks the members to record the format in the ring. The write does not wait for that, as it would need a majority.
   /// @returns the members that are not known to read the format. Empty: it may be written.
   std::string use_format(protocol::stored_format::id format);

@@ -47,8 +47,6 @@ bool plain_rule::read_values(const std::string& object, client_reply& r) const {
   auto well_formed = true;
   auto now_ms = protocol::planted(protocol::bug::expired_revived) ? 0 : context().env->wall_ms();
   auto add = [&](std::string_view value, protocol::expiry_ms expires_at, timestamp time) {
-    if (protocol::expired(expires_at, now_ms))
-      return;
     if (request().reads_values())
       return void(r.values.push_back({std::string{value}, expires_at, time}));
     auto size = protocol::size_in_outline(value);
@@ -57,18 +55,17 @@ bool plain_rule::read_values(const std::string& object, client_reply& r) const {
   };
   if (op_.bucket->conflict == conflict_rule::lww) {
     auto x = protocol::decode_lww(object);
-    if (x && !x->tombstone)
+    if (x && !x->tombstone && !protocol::expired(x->expires_at, now_ms))
       add(x->value, x->expires_at, x->time);
     return x && well_formed;
   }
   auto x = protocol::view_siblings(object);
   if (!x)
     return false;
+  protocol::keep_live_siblings(*x, now_ms);
   for (const auto& s : x->siblings)
     add(s.value, s.expires_at, s.time);
   r.context = std::move(x->seen);
-  std::sort(r.values.begin(), r.values.end(),
-            [](const client_value& a, const client_value& b) { return a.time > b.time; });
   return well_formed;
 }
 

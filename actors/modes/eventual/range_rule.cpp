@@ -101,7 +101,7 @@ public:
       is_undecided = is_undecided || !copy;
       stale_keys += !copy || !repairs.empty() ? 1 : 0;
       for (auto [stale, source] : copy ? repairs : repairs_of_leader(join.key()))
-        repair(join.key(), stale, source, is_awaited);
+        op_.read.begin_repair(join.key(), stale, source, is_awaited);
     }
     auto is_short = ended_at.empty() && !shown.has_met_limit() && !join.shortest().ended_at.empty();
     if (is_undecided || (is_short && answers_.size() > 1 && join.shortest().has_met_limit && widen()))
@@ -113,7 +113,6 @@ public:
   }
 
   std::optional<result<next_step>> on_repaired(const repair_done& ended) override {
-    --awaited_repairs_;
     if (op_.answered || !waits_)
       return next_step::wait;
     if (ended.done)
@@ -218,12 +217,6 @@ private:
     return all;
   }
 
-  void repair(std::string_view key, node_id stale, node_id source, bool is_awaited) {
-    ++counts_.repairs;
-    awaited_repairs_ += is_awaited ? 1 : 0;
-    context().port.repair({op_.vnode(), std::string{key}, stale, source, is_awaited ? op_.id : 0});
-  }
-
   /// A stale replica has filled its page with keys that are deleted, so the next try asks for more.
   bool widen() {
     constexpr uint64_t growth = 8;
@@ -235,7 +228,7 @@ private:
 
   /// Replies, or without a reply reads again, once no repair is awaited.
   next_step after_repairs(std::optional<client_reply> r) {
-    waits_ = awaited_repairs_ > 0;
+    waits_ = op_.read.awaits_repairs();
     if (waits_)
       reply_ = std::move(r);
     else if (r)
@@ -252,7 +245,6 @@ private:
   std::list<page_answer> answers_; // The present try's answers. A list, because each page points into its bytes.
   protocol::range_item_reader items_;
   std::map<std::string, node_id, std::less<>> leaders_; // See repairs_of_leader().
-  size_t awaited_repairs_ = 0;                          // The running repairs, including those of earlier tries.
   bool waits_ = false;                                  // This try has its pages, and waits for repairs.
   std::optional<client_reply> reply_;
 };

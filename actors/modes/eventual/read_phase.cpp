@@ -169,15 +169,17 @@ bool read_phase::may_wait() const {
   return context().now < op_.began + disk_wait_timeouts * context().env->config.read_timeout || op_.rule().is_patient();
 }
 
-void read_phase::repair(node_id stale, node_id source) { begin_repair(stale, source, foreground_ && !op_.answered); }
+void read_phase::repair(node_id stale, node_id source) {
+  begin_repair(request().key, stale, source, foreground_ && !op_.answered);
+}
 
-void read_phase::begin_repair(node_id stale, node_id source, bool is_awaited) {
+void read_phase::begin_repair(std::string_view key, node_id stale, node_id source, bool is_awaited) {
   awaited_repairs_ += is_awaited ? 1 : 0;
   ++counts_.repairs;
   ++repairs_;
   if (op_.log)
     op_.log->repairing(context().env->name_of(stale), context().env->name_of(source), context().now);
-  ask_for_repair(stale, source, is_awaited);
+  context().port.repair({op_.vnode(), std::string{key}, stale, source, is_awaited ? op_.id : 0});
 }
 
 void read_phase::note_repaired(const repair_done& ended) {

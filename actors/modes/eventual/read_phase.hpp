@@ -28,8 +28,8 @@ public:
   void on_arrived(node_id node) { get_->arrived(node, *this); }
   void on_lost(node_id node) { get_->failed(node, errc::no_quorum, *this); }
   void on_repaired(const repair_done& ended) { get_->repaired(ended.stale, ended.source, ended.done, *this); }
-  /// Asks for a repair whose end goes to value_rule::on_repaired().
-  void await_repair(node_id stale, node_id source) { begin_repair(stale, source, true); }
+  /// Makes `stale` copy the key from `source`. @param is_awaited the end goes to value_rule::on_repaired().
+  void begin_repair(std::string_view key, node_id stale, node_id source, bool is_awaited);
   /// To be called first at the end of each awaited repair.
   void note_repaired(const repair_done& ended);
   /// Later tries do not ask this owner.
@@ -54,7 +54,6 @@ public:
 private:
   void ask_for(node_id to, replica_op::kind what, bool by_clock);
   void judge_witnesses();
-  void begin_repair(node_id stale, node_id source, bool is_awaited);
   bool needs_values() const;
   void send_get(node_id to) override;
   void send_digest(node_id to) override;

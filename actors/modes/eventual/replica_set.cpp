@@ -55,8 +55,7 @@ std::optional<node_id> replica_set::next_fallback(bool stays_in_zone) {
     return std::nullopt;
   const auto& list = context().peers.preference_list(op_.partition, *op_.bucket);
   for (auto i = std::max(fallbacks_seen_, owners_); i < list.size(); ++i) {
-    if (!context().peers.reachable(list[i]) || op_.may_ask(list[i]) ||
-        (stays_in_zone && context().peers.distances().is_remote(list[i])))
+    if (!context().peers.can_stand_in(list[i], stays_in_zone) || op_.may_ask(list[i]))
       continue;
     if (adds_data() && disks.level_of(list[i]) >= protocol::disk_level::low) // Hints never fill a disk.
       continue;
