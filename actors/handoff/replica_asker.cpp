@@ -12,7 +12,8 @@ size_t& replica_asker::piece_bytes(node_id node) {
   return piece_bytes_.try_emplace(node, env_->pages.piece_bytes / 4).first->second;
 }
 
-/// The size of the pieces doubles while they are answered quickly, and halves if they would hold up a lease.
+/// The size of the pieces doubles while they are answered quickly, and halves if they would hold up a lease. Only one
+/// piece is in flight, so the short delay of a protocol::copy_window would leave a distant link idle most of the time.
 void replica_asker::exchange(const question_ptr& q, message_piece piece,
                              const std::function<void(message_piece&)>& next) {
   static constexpr std::chrono::milliseconds quick{200}, slow{500};

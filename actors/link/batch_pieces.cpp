@@ -61,11 +61,10 @@ void batch_pieces<Out, In>::send_due(loop_actor& self, const node_env& env, chan
 
 template <class Out, class In>
 void batch_pieces<Out, In>::flush(loop_actor& self, const node_env& env, const renew_fn& renew) {
-  constexpr std::chrono::seconds unused_max{30}; // Its requests have timed out by then.
   if (channels_.empty())
     return;
   auto now = env.own_time();
-  channels_.remove_if([&](const channel& x) { return now > x.used + unused_max; });
+  channels_.remove_if([&](const channel& x) { return now > x.used + protocol::pieces_unused_max; });
   for (auto& x : channels_) {
     send_due(self, env, x, renew);
     if (!x.outgoing.is_delivering(now))

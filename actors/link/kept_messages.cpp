@@ -2,6 +2,7 @@
 
 #include "actors/errors.hpp"
 #include "messages/register.hpp"
+#include "protocol/link/pieces.hpp"
 
 namespace crema {
 
@@ -61,7 +62,7 @@ result<caf::message> kept_messages::on_piece(caf::actor_system& system, const me
 }
 
 void kept_messages::forget_unused(lease_instant now) {
-  erase_if(transfers_, [now](const auto& x) { return now > x.second.used + unused_max; });
+  erase_if(transfers_, [now](const auto& x) { return now > x.second.used + protocol::pieces_unused_max; });
 }
 
 } // namespace crema

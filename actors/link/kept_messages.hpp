@@ -22,7 +22,6 @@ class kept_messages {
 public:
   /// New transfers are refused as busy while more bytes than this are kept.
   static constexpr size_t bytes_max = size_t{256} << 20;
-  static constexpr std::chrono::seconds unused_max{60};
 
   /// @returns the error that the asker gets in place of the reply.
   caf::error keep_reply(caf::actor_system& system, const caf::message& reply, lease_instant now);

@@ -1,4 +1,5 @@
 // A replica's answers to range reads (protocol/range/replica_page.hpp).
+#include "actors/loop/loop_standby.hpp"
 #include "actors/replica/read_queue.hpp"
 #include "actors/replica/session_checks.hpp"
 #include "protocol/convergent/large/stored_key.hpp"
@@ -29,11 +30,11 @@ replica_answer read_queue::empty_page(const replica_op& op, conflict_rule rule) 
   return answer_with_page(op.request, query, page, {}, env_->wall_ms(), convergent_.uses_periods());
 }
 
-/// A lane serves range reads for a short time. Elsewhere those that would miss their deadline are refused.
+/// A lane serves range reads for as long as any call may hold it. Elsewhere those that would miss their deadline are
+/// refused.
 void read_queue::answer_ranges(std::vector<read>* kept, const answer_fn& answer) {
-  constexpr std::chrono::milliseconds lane_time_max{5};
   reads_done_ += ranges_.size();
-  auto until = env_->own_time() + (kept != nullptr ? lane_time_max : env_->config.read_timeout / 3);
+  auto until = env_->own_time() + (kept != nullptr ? loop_standby::interval : env_->config.read_timeout / 3);
   std::vector<read> large;
   for (auto& r : std::exchange(ranges_, {})) {
     auto is_late = env_->own_time() > until;

@@ -25,6 +25,9 @@ constexpr size_t link_message_bytes_max = size_t{64} << 20;
 /// True if one message can carry an item of this size, beside the others of its batch or page.
 constexpr bool fits_one_message(size_t bytes) { return bytes + (size_t{2} << 20) <= link_message_bytes_max; }
 
+/// The pieces of a message are dropped after this time without use. Its request has timed out by then.
+constexpr std::chrono::seconds pieces_unused_max{30};
+
 /// The answer to each piece.
 inline const std::string piece_receipt(1, '\0');
 inline bool is_piece(const std::string& bytes) { return bytes.size() > 1 && bytes.front() == '\0'; }
