@@ -124,6 +124,9 @@ std::string name_of(const key_model& k, const evidence& e);
 /// "the write c3-17 (dot 5e..:12)"
 std::string name_of(const write_record& w, const evidence& e);
 std::string show(const dot& d);
+inline uint64_t milliseconds_of(sim_time t) {
+  return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(t).count());
+}
 
 /// What the wall clock of an operation's node lets it say of expiries.
 class expiry_clock {

@@ -1,109 +1,23 @@
 #include "apps/simulation/workloads/workload.hpp"
 
-#include "apps/simulation/checkers/range_parts.hpp"
-#include "apps/simulation/workloads/client_connection.hpp"
+#include "apps/simulation/workloads/leaderless_clients.hpp"
 #include "protocol/modes/strong/request.hpp"
-#include "protocol/range/range_query.hpp"
 
-#include <fmt/format.h>
-
-#include <deque>
-#include <map>
 #include <utility>
 
 namespace crema::simulation {
 
 using protocol::dot_clock;
-using protocol::quorum_level;
 using std::chrono::milliseconds;
-using kind = client_request::kind;
 
 namespace {
 
 constexpr size_t set_elements_max = 60;
-constexpr const char* series_prefix = "{t}";
-constexpr uint64_t series_keys = 7;
-
-struct key_ref {
-  bucket_id bucket;
-  std::string key;
-  friend bool operator<(const key_ref& a, const key_ref& b) {
-    return std::tie(a.bucket, a.key) < std::tie(b.bucket, b.key);
-  }
-};
 
 } // namespace
 
-struct workload::impl {
-  struct client {
-    client(world& w, history& h, size_t number, random_stream r, const options& opts)
-        : index(number), random(r), connection(w, h, number, random, opts.acknowledged) {}
-
-    size_t index;
-    random_stream random;
-    client_connection connection;
-    uint64_t writes = 0;
-    uint64_t burst_left = 0;
-    std::map<key_ref, dot_clock> contexts; // The last one seen of a key; may be stale by the time it is used.
-  };
-  using next_fn = client_connection::next_fn;
-  using asking = client_connection::asking;
-
-  impl(world& world, history& history, random_stream random, options o) : w(world), h(history), opts(std::move(o)) {
-    for (size_t i = 0; i < opts.clients; ++i)
-      clients.emplace_back(w, h, i, random.split(), opts);
-  }
-
-  // -- Requests ----------------------------------------------------------------------------------------------------
-
-  quorum_level level(client& c) const {
-    switch (c.random.below(12)) {
-    case 0:
-      return {quorum_level::kind::one, 0};
-    case 1:
-      return {quorum_level::kind::quorum, 0};
-    case 2:
-      return {quorum_level::kind::all, 0};
-    case 3:
-      return {quorum_level::kind::number, static_cast<uint32_t>(c.random.between(1, 3))};
-    default:
-      return {};
-    }
-  }
-
-  client_request request(client& c, kind what, const key_ref& where) const {
-    client_request r;
-    r.what = what;
-    r.bucket = where.bucket;
-    r.key = where.key;
-    r.read = level(c);
-    r.write = level(c);
-    if (what == kind::get && c.random.one_in(4))
-      r.repair = protocol::read_repair::foreground;
-    if (c.random.one_in(4)) {
-      r.read_owners = level(c);
-      r.write_owners = level(c);
-    }
-    return r;
-  }
-
-  std::string fresh_value(client& c) const { return fmt::format("c{}-{}", c.index, ++c.writes); }
-
-  /// Submits `r` on the client's connection. `next` is called exactly once: with the reply, or with null.
-  void send(client& c, client_request r, next_fn next, bool must_succeed = false) {
-    std::vector<asking> one;
-    one.push_back({std::move(r), std::move(next)});
-    send_together(c, std::move(one), must_succeed);
-  }
-
-  /// Submits all of them at once, as a pipeline does.
-  void send_together(client& c, std::vector<asking> together, bool must_succeed = false) {
-    for (const auto& a : together)
-      used.insert({a.request.bucket, a.request.key});
-    c.connection.send(std::move(together), must_succeed);
-  }
-
-  // -- What clients do ---------------------------------------------------------------------------------------------
+struct workload::impl : leaderless_clients {
+  using leaderless_clients::leaderless_clients;
 
   void loop(client& c) {
     if (stopped || (opts.operations_max != 0 && h.operations().size() >= opts.operations_max))
@@ -181,8 +95,6 @@ struct workload::impl {
                                                    : with_context(c, where);
   }
 
-  static std::string name(std::string_view prefix, uint64_t i) { return fmt::format("{}{}", prefix, i); }
-
   /// A new set every minute, so that none grows without end.
   std::string set_key() const {
     return name("set", static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::minutes>(w.now()).count()));
@@ -211,17 +123,6 @@ struct workload::impl {
   /// The amendments of siblings and the tombstones of GETDEL would rule out a downgrade.
   bool may_use_new_formats() const { return !w.may_lack_newest_version(); }
 
-  /// GETEX, with a deadline that no other request has.
-  client_request renewal(client& c, const key_ref& where, uint64_t ttl_ms) {
-    auto moment = w.time_ms(c.connection.node()) + ttl_ms;
-    while (!moments.insert(moment).second)
-      ++moment;
-    auto r = request(c, kind::amend, where);
-    r.expires_at = moment;
-    r.value = protocol::strong::encode({{{"getex", where.key, "pxat", std::to_string(moment)}}, false, {}});
-    return r;
-  }
-
   void amend(client& c, const key_ref& where) {
     if (!c.random.one_in(4) || !may_use_new_formats())
       return send(c, renewal(c, where, c.random.between(200, 60'000)), go_on(c));
@@ -249,17 +150,6 @@ struct workload::impl {
         return next(reply);
       put(c, where, rule(where.bucket) == conflict_rule::siblings, next, c.random.between(200, 800));
     });
-  }
-
-  client_request put_request(client& c, const key_ref& where, bool read_first, uint64_t ttl_ms = 0) const {
-    auto r = request(c, kind::put, where);
-    r.value = fresh_value(c);
-    r.read_first = read_first;
-    r.ttl_ms = ttl_ms;
-    return r;
-  }
-  void put(client& c, const key_ref& where, bool read_first, next_fn next, uint64_t ttl_ms = 0) {
-    send(c, put_request(c, where, read_first, ttl_ms), std::move(next));
   }
 
   /// A register in a siblings bucket: read it, then write or remove with what was read; or with an older context, or
@@ -362,32 +252,6 @@ struct workload::impl {
     };
     auto ttl_ms = c.random.one_in(5) ? c.random.between(200, 20'000) : 0;
     put(c, where, siblings && !c.random.one_in(6), c.random.one_in(2) ? next_fn{remove} : next_fn{read}, ttl_ms);
-  }
-
-  client_request range_request(client& c, bucket_id bucket) const {
-    auto low = name(series_prefix, c.random.below(series_keys)),
-         high = name(series_prefix, c.random.below(series_keys));
-    protocol::range_bounds bounds{series_prefix};
-    if (c.random.one_in(4))
-      (c.random.one_in(2) ? bounds.from : bounds.after) = low;
-    if (c.random.one_in(4))
-      (c.random.one_in(2) ? bounds.to : bounds.before) = high;
-    bounds.reverse = c.random.one_in(2);
-    auto r = request(c, kind::get, {bucket, series_prefix});
-    r.is_range = true;
-    if (c.random.one_in(3))
-      r.read = {quorum_level::kind::all};
-    r.value = protocol::range_query{bounds.to_span().value(), c.random.between(1, series_keys), true}.encode();
-    return r;
-  }
-
-  /// Follows the cursor to the end of the range, or to the first failure.
-  void read_pages(client& c, const client_request& r, const next_fn& done, bool must_succeed = false) {
-    auto next = [this, &c, r, done, must_succeed](const client_reply* reply) {
-      auto rest = next_range_read(r, reply);
-      rest && (must_succeed || !stopped) ? read_pages(c, *rest, done, must_succeed) : done(reply);
-    };
-    send(c, r, std::move(next), must_succeed);
   }
 
   /// Plain SET and DEL of a siblings bucket: the coordinator reads first.
@@ -500,14 +364,6 @@ struct workload::impl {
     const auto* b = find_bucket(w.cluster(), bucket);
     return b != nullptr ? b->conflict : conflict_rule::lww;
   }
-
-  world& w;
-  history& h;
-  options opts;
-  std::deque<client> clients; // Callbacks refer to them, so they must not move.
-  std::set<key_ref> used;
-  std::set<uint64_t> moments; // At which clients had values expire.
-  bool stopped = false;
 };
 
 workload::workload(world& w, history& h, random_stream random, options opts)
@@ -521,67 +377,16 @@ void workload::start() {
 
 void workload::stop() { impl_->stopped = true; }
 
-void workload::read_everything() {
-  auto& c = impl_->clients.front();
-  for (const auto& where : std::set<key_ref>{impl_->used}) {
-    if (impl_->w.newest_ring().find_bucket(where.bucket) == nullptr)
-      continue;
-    for (auto level : {quorum_level::kind::bucket_default, quorum_level::kind::all}) {
-      client_request r;
-      r.bucket = where.bucket;
-      r.key = where.key;
-      r.read.level = level;
-      c.connection.use(c.connection.some_node());
-      impl_->send(
-          c, std::move(r), [](const client_reply*) {}, true);
-    }
-    auto has_ranges = [this](size_t n) { return impl_->w.message_version(n) >= first_with_ranges; };
-    if (where.key == series_prefix && all_of(impl_->w.members(), has_ranges)) {
-      auto r = impl_->range_request(c, where.bucket);
-      r.read = {quorum_level::kind::all};
-      r.read_owners = {};
-      impl_->read_pages(
-          c, r, [](const client_reply*) {}, true);
-    }
-  }
-}
+void workload::read_everything() { impl_->read_everything(); }
 
 void workload::write_once_more(const std::string& prefix) {
   write_through(impl_->w.nodes_where([this](size_t n) { return impl_->w.member(n); }), prefix);
 }
 
 void workload::write_through(const std::vector<size_t>& nodes, const std::string& prefix) {
-  auto& c = impl_->clients.front();
-  for (const auto& b : impl_->w.newest_ring().buckets) {
-    for (auto node : b.has_primaries() ? std::vector<size_t>{} : nodes) {
-      // Clocks far ahead may have left registers that nothing can go beyond before its time
-      // (docs/internals/eventual.md).
-      auto r = impl_->request(c, kind::put, {b.id, impl::name(prefix, node)});
-      r.value = impl_->fresh_value(c);
-      r.write = r.write_owners = {};
-      r.read_first = b.is_convergent();
-      if (r.read_first)
-        r.read = r.read_owners = {};
-      c.connection.use(node);
-      impl_->send(
-          c, std::move(r), [](const client_reply*) {}, true);
-    }
-  }
+  impl_->write_through(nodes, prefix);
 }
 
-void workload::use_dropped() {
-  auto& c = impl_->clients.front();
-  for (const auto& b : impl_->w.cluster().buckets) {
-    if (impl_->w.newest_ring().find_bucket(b.id) != nullptr || b.has_primaries())
-      continue;
-    for (size_t node = 0; node < impl_->w.nodes(); ++node) {
-      if (!impl_->w.member(node))
-        continue;
-      c.connection.use(node);
-      impl_->send(c, impl_->request(c, kind::get, {b.id, "hot"}), [](const client_reply*) {});
-      impl_->send(c, impl_->put_request(c, {b.id, "hot"}, false), [](const client_reply*) {});
-    }
-  }
-}
+void workload::use_dropped() { impl_->use_dropped(); }
 
 } // namespace crema::simulation
