@@ -1,6 +1,7 @@
 #include "actors/coordinator/everywhere_notes.hpp"
+#include "actors/coordinator/explain.hpp"
 #include "actors/coordinator/key_counting.hpp"
-#include "actors/coordinator/key_listing.hpp"
+#include "actors/coordinator/listing_service.hpp"
 #include "actors/coordinator/request_table.hpp"
 #include "actors/coordinator/ring_borrower.hpp"
 #include "actors/errors.hpp"
@@ -18,7 +19,7 @@
 namespace crema {
 
 // A thin shell around request_table: batches of client requests in; per flush one message per destination out.
-struct coordinator_state : request_port, listing_port {
+struct coordinator_state : request_port {
   static inline constexpr const char* name = "coordinator";
   static constexpr protocol::tunable<size_t> ops_per_message_max{1024, 1, 5};
   static constexpr protocol::tunable<size_t> bytes_per_message_max{
@@ -26,34 +27,9 @@ struct coordinator_state : request_port, listing_port {
   static constexpr std::chrono::milliseconds tick_interval{10};
   static constexpr std::chrono::milliseconds load_interval{500};
   static constexpr std::chrono::seconds explain_timeout{1};
-  static constexpr std::chrono::seconds count_timeout{30};
-  static constexpr std::chrono::seconds list_patience{5}; // Longer than a node that dies counts as up.
-  static constexpr std::chrono::milliseconds list_pause{50};
   static constexpr std::chrono::milliseconds away_for{250};
 
-  struct outgoing {
-    std::vector<replica_op> ops;
-    size_t bytes = 0;
-    size_t expected = 0; // As many operations as the last message had.
-  };
-  struct peer {
-    bool linked = false;
-    bool up = false;
-    std::string why = "not linked yet";
-    link_loss loss = link_loss::other;
-    int64_t time = 0;                 // Of its clock, as last heard.
-    std::vector<caf::actor> replicas; // By shard.
-    std::vector<outgoing> out;        // By shard.
-    uint16_t version = 0;             // Of messages.
-    peer_route route;
-    outgoing relayed;
-    caf::actor ring_manager; // Null unless it is linked.
-
-    bool usable() const { return (linked && up) || route.via; }
-    std::string why_not_direct(const node_env& env) const {
-      return route.via ? why + "; asked through " + env.name_of(*route.via) : why;
-    }
-  };
+  using peer = coordinator_peer;
 
   /// See batch_pieces.hpp.
   bool is_renewable(const replica_op& op) const {
@@ -90,7 +66,7 @@ struct coordinator_state : request_port, listing_port {
     auto done = [this, sink, r = std::move(r)](const vnode_standings& x) {
       auto told = r;
       auto all = std::make_shared<explanation>(*r.explained);
-      explain_standings(x, *all);
+      explain_standings(*env, x, *all);
       told.explained = std::move(all);
       deliver(sink, std::move(told));
       want_flush();
@@ -98,20 +74,6 @@ struct coordinator_state : request_port, listing_port {
     self->request(handoff, explain_timeout, vnode_query{vnode}).then(done, [done](const caf::error&) {
       done(vnode_standings{});
     });
-  }
-  void explain_standings(const vnode_standings& x, explanation& out) const {
-    for (auto& row : out.nodes) {
-      auto is_this = [&](const protocol::standing& s) { return env->name_of(s.node) == row.front().second; };
-      auto found = std::find_if(x.nodes.begin(), x.nodes.end(), is_this);
-      if (found == x.nodes.end())
-        continue;
-      if (found->role == protocol::vnode_role::temporary)
-        row.emplace_back("stands_in_with_writes", std::to_string(found->writes));
-      else
-        row.emplace_back("lacks_writes", std::to_string(found->lacks));
-      if (auto told = x.told.find(found->node); told != x.told.end())
-        row.emplace_back("told_ms_ago", std::to_string(told->second.count()));
-    }
   }
   void deliver(const std::shared_ptr<reply_sink>& sink, client_reply r) {
     for (auto& x : replies) {
@@ -130,83 +92,10 @@ struct coordinator_state : request_port, listing_port {
   }
 
   size_t replicas_here() const override { return peers[to_index(env->self)].replicas.size(); }
-  uint64_t coordinator_id() const override { return self->id(); }
-
-  const request_peers& nodes() const override { return table->nodes(); }
-  void look(node_id at, scrub_request what, told then) override {
-    auto& p = peers[to_index(at)];
-    if (p.replicas.empty() && !p.route.via)
-      return then(nullptr, {errc::no_quorum, env->name_of(at) + ": " + p.why});
-    what.expires_ms = env->wall_ms();
-    auto partition = what.partition;
-    ask_replica(
-        p, partition, std::move(what), env->config.read_timeout, [then](const scrub_found& found) { then(&found, {}); },
-        [name = env->name_of(at), then](const caf::error& e) {
-          then(nullptr, {errc_of(e), name + ": " + text_of(e)});
-        });
-  }
-  void ask_clock(node_id at, vnode_id vnode, std::function<void(result<protocol::dot_clock>)> then) override {
-    const auto& p = peers[to_index(at)];
-    if (p.replicas.empty())
-      return then(fail(errc::no_quorum, p.why));
-    auto request = clock_request{}.about(ring->epoch, vnode);
-    request.version = p.version;
-    self->request(p.replicas[vnode.partition % p.replicas.size()], env->config.read_timeout, request)
-        .then(
-            [then](const clock_reply& x) {
-              auto clock = protocol::dot_clock::decode(x.clock);
-              then(clock ? result<protocol::dot_clock>{std::move(*clock)} : fail("the clock is malformed"));
-            },
-            [then](const caf::error& e) { then(fail(errc_of(e), text_of(e))); });
-  }
   size_t request_group(node_id at, partition_id partition) const override {
-    const auto& p = peers[to_index(at)];
-    return p.route.via ? partition : partition % p.replicas.size();
+    return peers[to_index(at)].request_group(partition);
   }
-  void count(node_id at, const count_request& what, const counted& then) override {
-    auto number = ++counts_begun;
-    counts.emplace(number, std::pair{at, then});
-    ask_replica(
-        peers[to_index(at)], what.partitions.front(), what, count_timeout,
-        [this, number](const count_reply& r) { end_count(number, r.keys, {}); },
-        [this, number](const caf::error& e) { end_count(number, 0, text_of(e)); });
-  }
-  void end_count(uint64_t number, uint64_t keys, const std::string& error) {
-    if (auto count = counts.extract(number))
-      count.mapped().second(keys, error);
-  }
-  /// A count may take long, so it does not wait for its timeout if its node is down.
-  void end_lost_counts() {
-    for (const auto& [number, count] : std::map{counts})
-      if (const auto& p = peers[to_index(count.first)]; !p.usable())
-        end_count(number, 0, p.why);
-  }
-  /// Asks the peer's replica that has the partition, directly or through the relay.
-  template <class Request, class OnReply, class OnError>
-  void ask_replica(const peer& p, partition_id partition, Request what, std::chrono::milliseconds timeout,
-                   OnReply on_reply, OnError on_error) {
-    what.version = p.route.via ? peers[to_index(*p.route.via)].version : p.version;
-    what.epoch = ring->epoch;
-    auto version = what.version;
-    auto asked = p.route.via
-                     ? self->request(p.route.relay, timeout, relayed<Request>{version, p.route.node, std::move(what)})
-                     : self->request(p.replicas[partition % p.replicas.size()], timeout, std::move(what));
-    asked.then(std::move(on_reply), std::move(on_error));
-  }
-  void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) override {
-    for (auto& request : requests)
-      table->on_request(sink, std::move(request), now());
-    want_flush();
-  }
-  std::string name_of(node_id node) const override { return env->name_of(node); }
-  bool try_again(list_query& query, errc why) override {
-    if (query.give_up_at.count() == 0)
-      query.give_up_at = now() + (why == errc::unseen ? env->config.read_timeout : list_patience);
-    if (now() + list_pause > query.give_up_at)
-      return false;
-    self->delayed_send(self, list_pause, std::move(query));
-    return true;
-  }
+  uint64_t coordinator_id() const override { return self->id(); }
 
   void send_out(peer& p, size_t shard) {
     auto& out = p.out[shard];
@@ -273,7 +162,7 @@ struct coordinator_state : request_port, listing_port {
   void flush_all() {
     start_postponed();
     flush_pending = false;
-    end_lost_counts();
+    listings->end_lost_counts();
     table->next_turn();
     auto at = now();
     for (auto* notes : {&everywhere, &present})
@@ -337,8 +226,7 @@ struct coordinator_state : request_port, listing_port {
   std::vector<std::pair<std::shared_ptr<reply_sink>, std::vector<client_reply>>> replies;
   everywhere_notes everywhere, present;
   request_pieces pieces;
-  std::map<uint64_t, std::pair<node_id, counted>> counts; // The unanswered ones, by their numbers.
-  uint64_t counts_begun = 0;
+  std::optional<listing_service> listings;
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
   ring_borrower borrower;
   std::optional<client_batch> postponed; // Starts off the lane, before any later batch.
@@ -407,6 +295,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
   self->flush_by([self] { self->state.flush_all(); });
   st.handoff = std::move(handoff);
   st.table = std::make_unique<request_table>(env, st, st.now());
+  st.listings.emplace(*self, env, st.peers, *st.table, [self] { self->state.want_flush(); });
   st.use(env->first_ring);
   st.peer_of(env->self).up = true;
   set_link(st, env->self, true, std::move(local_replicas), env->speaks.newest, {}, link_loss::other);
@@ -444,7 +333,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](tick) {
         auto& s = self->state;
         s.tick_pending = false;
-        s.borrower.on_tick(*s.env, s.nodes(), s.now(), [&s](node_id node, const ring_message& question) {
+        s.borrower.on_tick(*s.env, s.table->nodes(), s.now(), [&s](node_id node, const ring_message& question) {
           if (const auto& p = s.peer_of(node); p.up && p.ring_manager)
             s.self->send(p.ring_manager, question);
         });
@@ -498,8 +387,8 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         if (auto ring = ring_borrower::ring_in(*self->state.env, x, self->state.ring->epoch))
           route_by(self->state, ring);
       },
-      [self](const count_query& x) { count_keys(self->state, x); },
-      [self](list_query& x) { list_keys(self->state, std::move(x)); },
+      [self](const count_query& x) { count_keys(*self->state.listings, x); },
+      [self](list_query& x) { list_keys(*self->state.listings, std::move(x)); },
       [self](const sizes_request& x) {
         return sizes_reply{x.version,
                            {{}, self->state.table->rates().per_second(self->clock().now().time_since_epoch())}};

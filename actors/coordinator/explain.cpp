@@ -42,4 +42,19 @@ std::shared_ptr<const explanation> explain_request(const operation& x, const nod
   return e;
 }
 
+void explain_standings(const node_env& env, const vnode_standings& x, explanation& out) {
+  for (auto& row : out.nodes) {
+    auto is_this = [&](const protocol::standing& s) { return env.name_of(s.node) == row.front().second; };
+    auto found = std::find_if(x.nodes.begin(), x.nodes.end(), is_this);
+    if (found == x.nodes.end())
+      continue;
+    if (found->role == protocol::vnode_role::temporary)
+      row.emplace_back("stands_in_with_writes", std::to_string(found->writes));
+    else
+      row.emplace_back("lacks_writes", std::to_string(found->lacks));
+    if (auto told = x.told.find(found->node); told != x.told.end())
+      row.emplace_back("told_ms_ago", std::to_string(told->second.count()));
+  }
+}
+
 } // namespace crema

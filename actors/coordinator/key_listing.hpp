@@ -1,5 +1,4 @@
-// A page of the keys of one partition, for SCAN and its like. Where vnodes sync, R replicas say what they hold, and
-// what they do not agree on is read as any client would read it. Where there is a primary, it knows.
+// A page of the keys of one partition, for SCAN and its like.
 #pragma once
 
 #include "actors/coordinator/request_peers.hpp"
@@ -36,7 +35,17 @@ public:
 };
 
 void list_keys(listing_port& port, list_query query);
+
+// The two ways in which list_keys() goes on, and the helpers of all listings.
+void list_at_quorum(listing_port& port, const protocol::bucket& bucket, list_query query);
+void list_at_primary(listing_port& port, const protocol::bucket& bucket, list_query query);
 /// The request to an owner for one page of keys.
 scrub_request listing_request(const key_query& query);
+bool primaries_list_types(const request_peers& nodes);
+key_page refused_page(failure x);
+/// True if the query's scope leaves out a partition that fails in this way.
+bool is_left_out_for(const key_query& query, errc why);
+/// Refuses the query, or leaves its partition out.
+void fail_listing(const list_query& query, failure x);
 
 } // namespace crema
