@@ -44,7 +44,7 @@ const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source
     if (after.lost == own.lost && all_of(after.remnants, has_same_slots))
       return "the source is incomplete, and has nothing that is lost here";
   }
-  if (is_last_resort && source.lost.empty() && !source.trimmed.empty())
+  if (is_last_resort && source.lost.empty() && (source.is_whole || !source.trimmed.empty()))
     return nullptr;
   return can_fill(source, own) && can_fill(own, source) ? nullptr
                                                         : "one copy lacks writes that the other may have lost";

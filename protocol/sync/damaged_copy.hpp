@@ -41,8 +41,8 @@ inline bool can_fill(const copy_extent& from, const copy_extent& to) {
 }
 
 /// @returns why a refill from `source` would be wrong or useless, or null if it may go on.
-/// @param is_last_resort as in refill_task. The source may then lack trimmed writes, but must be an old copy and not an
-/// empty one: an operator decides about keys of which nothing is left.
+/// @param is_last_resort as in refill_task. The source may then lack trimmed writes, but must be a whole vnode or an
+/// old copy, and not an empty disk: an operator decides about keys of which nothing is left.
 const char* obstacle_to_refill(const copy_extent& own, const copy_extent& source, bool is_last_resort);
 
 } // namespace crema::protocol
