@@ -4,6 +4,7 @@
 //
 // Invariant: the command never runs on less than the quorum has read. A dot source can only add newer writes to that.
 #include "actors/modes/eventual/leaderless_operation.hpp"
+#include "base/text.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
@@ -143,8 +144,11 @@ private:
       return false;
     if (auto old = context().peers.older_than(first_with_amendments))
       return too_old(context().env->name_of(*old));
-    removes_ = change == value_change::removal && use_format(protocol::stored_format::amendments).empty();
-    if (change == value_change::removal && !removes_) // Older members can read an amendment that expires now.
+    // A past deadline in an eventual bucket needs no new format, so released programs do not rule out a downgrade.
+    auto needs_tombstone = op_.bucket->has_sessions() || iequals(command_.front(), "getdel");
+    removes_ =
+        change == value_change::removal && needs_tombstone && use_format(protocol::stored_format::amendments).empty();
+    if (change == value_change::removal && !removes_) // Older releases can read an amendment that expires now.
       request().expires_at = now_ms_;
     return true;
   }

@@ -129,6 +129,13 @@ TEST_F(Amendment, AsksAnotherOwnerIfAnOlderReleaseCallsARenewedValueGone) {
   EXPECT_NE(port.sent.back().first, port.sent[asked].first);
 }
 
+TEST_F(Amendment, APastDeadlineIsWrittenInTheReleasedFormat) {
+  run({"EXPIRE", "k", "0"});
+  show(value);
+  EXPECT_FALSE(port.sent.back().second.remove);
+  EXPECT_EQ(port.sent.back().second.expires_at, now_ms);
+}
+
 TEST_F(Amendment, RemovesWithATombstoneOnlyIfAllMembersCanReadIt) {
   run({"GETDEL", "k"});
   show(value);
