@@ -1,6 +1,7 @@
 // More reads than the disk can serve before their deadline.
 #include "actors/modes/eventual/read_phase.hpp"
 #include "actors/replica/shard.hpp"
+#include "protocol/range/range_query.hpp"
 #include "storage/memory_store.hpp"
 #include "tests/actors/coordinator/request_table_fixture.hpp"
 
@@ -71,6 +72,36 @@ TEST_F(SlowDisk, IsSparedTheReadsThatWouldComeTooLate) {
   ask_for(1001, 999);
   ASSERT_TRUE(work.flush(answer).ok());
   EXPECT_EQ(outcomes.at(1001), errc::ok);
+}
+
+TEST_F(SlowDisk, ManyRangesLeaveTheLaneAndLateOnesAreRefused) {
+  auto slow = std::make_shared<node_env>(*env);
+  slow->own_time = [this] { return lease_instant{now}; };
+  std::map<errc, size_t> outcomes;
+  shard::answer_fn answer = [&](size_t, const replica_answer& a) {
+    now += a.status == errc::ok ? std::chrono::milliseconds{1} : protocol::monotonic{};
+    ++outcomes[a.status];
+  };
+  shard work{slow, storage::open_memory(storage::make_memory_disk()), 7, 0, 1, {}};
+  work.bootstrap({{0, 0}}, answer);
+  ASSERT_TRUE(work.flush(answer).ok());
+  work.set_on_lane(true);
+  constexpr size_t ranges = 1000;
+  for (uint64_t i = 0; i < ranges; ++i) {
+    replica_op op;
+    op.what = replica_op::kind::range;
+    op.request = i;
+    op.key = "{t}";
+    op.data = protocol::range_query{protocol::range_bounds{op.key}.to_span().value()}.encode();
+    work.handle(0, std::move(op), answer);
+  }
+  ASSERT_TRUE(work.flush(answer).ok());
+  EXPECT_EQ(outcomes, (std::map<errc, size_t>{{errc::ok, 6}}));
+  work.set_on_lane(false);
+  ASSERT_TRUE(work.flush(answer).ok());
+  EXPECT_GT(outcomes[errc::ok], 6U);
+  EXPECT_GT(outcomes[errc::busy], 0U);
+  EXPECT_EQ(outcomes[errc::ok] + outcomes[errc::busy], ranges);
 }
 
 TEST_F(SlowDisk, DelaysAReadBeyondItsFirstDeadline) {
