@@ -170,7 +170,8 @@ private:
   }
 
   /// The join of the key's copies. If the excerpts of a convergent key differ too much for that, the copy of a replica
-  /// that has the writes of the others. Nothing: there is no such replica yet.
+  /// that has the writes of the others. Nothing: there is no such replica yet. If only a part of its members have
+  /// expired since it made the excerpt, the excerpt is read as of that time.
   std::optional<timed_copy> readable_copy(const protocol::page_join& join) const {
     namespace convergent = protocol::convergent;
     if (!op_.bucket->is_convergent() || convergent::is_sufficient(join.object(), query_.now_ms))
@@ -180,7 +181,8 @@ private:
     auto repaired = leaders_.find(join.key());
     for (size_t i = 0; i < copies.size(); ++i)
       if (leading ? *leading == copies[i] : repaired != leaders_.end() && repaired->second == sender(i))
-        return timed_copy{copies[i], answer_at(i).page.now_ms};
+        return timed_copy{copies[i], convergent::is_sufficient(copies[i], query_.now_ms) ? query_.now_ms
+                                                                                         : answer_at(i).page.now_ms};
     return std::nullopt;
   }
 

@@ -6,6 +6,8 @@
 #include "protocol/convergent/read.hpp"
 #include "protocol/convergent/write.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/range/range_page.hpp"
+#include "protocol/range/range_query.hpp"
 #include "protocol/sync/scrub.hpp"
 #include "storage/memory_store.hpp"
 #include "tests/actors/coordinator/recording_port.hpp"
@@ -174,6 +176,32 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
 };
 INSTANTIATE_TEST_SUITE_P(, ConvergentBucket, testing::Bool(),
                          [](const auto& x) { return x.param ? "WithPeriods" : "InAnUpgrade"; });
+
+struct ConvergentPeriods : ConvergentBucket {};
+INSTANTIATE_TEST_SUITE_P(, ConvergentPeriods, testing::Values(true));
+
+TEST_P(ConvergentPeriods, ARangeHidesAKeyThatHasExpiredByTheCoordinatorsClock) {
+  start("eventual", 3, 2);
+  add_members(0, 100);
+  deaf = {0};
+  EXPECT_EQ(run(1, {"DEL", "k"}), 1); // The excerpt of owner 0 then joins with no other copy.
+  EXPECT_EQ(run(1, {"SADD", "k", "missed"}), 1);
+  EXPECT_EQ(run(1, {"PEXPIRE", "k", "5"}), 1);
+  auto keys_in_range = [this] {
+    client_request r;
+    r.is_range = true;
+    r.repair = protocol::read_repair::none;
+    r.value = protocol::range_query{{"k", "l", false}}.encode();
+    submit(0, std::move(r));
+    auto reply = reply_of(0);
+    size_t keys = 0;
+    protocol::range_page::decode(reply.values.at(0).value).value().for_each([&keys](const auto&) { ++keys; });
+    return keys;
+  };
+  EXPECT_EQ(keys_in_range(), 1U);
+  std::const_pointer_cast<node_env>(owners[0].env)->wall_micros = [] { return (start_ms + 10) * 1000; };
+  EXPECT_EQ(keys_in_range(), 0U);
+}
 
 TEST_P(ConvergentBucket, CountsIncrementsThatShareABatchWithoutGrowing) {
   start("eventual", 2, 2);
