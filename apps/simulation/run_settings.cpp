@@ -160,7 +160,8 @@ world::options world_options(const run_options& o) {
     w.logs.trim_bytes_min = dice.between(1, 2000);
     w.logs.catch_up_bytes_max = dice.between(0, 20'000);
     w.logs.page_bytes = dice.between(1, 2000);
-    w.logs.page_bytes_max = w.logs.page_bytes * dice.between(1, 8);
+    // This also bounds the bytes per round trip. Between sites, a smaller one would carry less than the clients write.
+    w.logs.page_bytes_max = std::max<size_t>(w.logs.page_bytes * dice.between(1, 8), o.sites ? 16'000 : 0);
     w.logs.catch_up_silence_max = std::chrono::seconds{dice.between(0, 10)};
     w.logs.window_bytes = w.logs.page_bytes * dice.between(0, 8);
   }
