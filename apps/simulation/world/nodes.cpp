@@ -218,10 +218,10 @@ void world::impl::start(size_t n) {
       any_of(all, [](const auto& b) { return b.is_convergent(); }) &&
       ((x.clock && x.speaks.newest >= first_with_periods) || (!rings.empty() && rings.back().ring->uses_periods())))
     env->speaks.newest = std::max(env->speaks.newest, first_with_periods);
-  // So does a GETEX whose deadline has passed on its way, because it removes the value.
-  if (const auto& format = protocol::stored_formats[protocol::stored_format::amendments];
-      !rings.empty() && rings.back().ring->stores(format))
-    env->speaks.newest = std::max(env->speaks.newest, format.first_version);
+  // So does each format that the ring has recorded: an older release would refuse to start.
+  for (const auto& format : protocol::stored_formats)
+    if (!rings.empty() && rings.back().ring->stores(format))
+      env->speaks.newest = std::max(env->speaks.newest, format.first_version);
   x.speaks = env->speaks;
   auto steady = [this] {
     return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now()).count());
