@@ -37,11 +37,16 @@ void check_write_contexts(const evidence& e, const key_model& k, findings& out) 
     const auto& op = e.operations[a.operation];
     if (!op.request.context)
       continue;
-    auto expected = *op.request.context;
-    expected.add(k.writes[a.write].id);
-    auto allowed = expected;
-    allowed.join(k.writes[a.write].replaces);
-    if (!op.context.covers(expected) || !allowed.covers(op.context))
+    auto fits = [&op](const write_record& w) {
+      auto expected = *op.request.context;
+      expected.add(w.id);
+      auto allowed = expected;
+      allowed.join(w.replaces);
+      return op.context.covers(expected) && allowed.covers(op.context);
+    };
+    // Concurrent removes with one context cannot be told apart, and the later one may have replaced the earlier one.
+    auto is_its_remove = [&](const write_record& w) { return may_be_of(e, k, op, w) && fits(w); };
+    if (!fits(k.writes[a.write]) && !(k.writes[a.write].remove && any_of(k.writes, is_its_remove)))
       out.push_back(
           {"contexts are exact",
            fmt::format("{}: the reply's context is not the request's and the new write", describe(op, e.cluster)),
