@@ -29,10 +29,14 @@ def install_bullmq(directory: str) -> dict[str, str]:
     return {**os.environ, "NODE_PATH": f"{directory}/node_modules"}
 
 
-def measure(options: argparse.Namespace) -> dict[str, Row]:
+def start_valkey(stack: contextlib.ExitStack) -> replicated.System:
     valkey, arguments = replicated.PEERS["Valkey"]
     if not shutil.which(valkey):
-        raise SystemExit("scripts/bench: --durable needs valkey-server, on the path or as $VALKEY")
+        raise SystemExit("scripts/bench: this comparison needs valkey-server, on the path or as $VALKEY")
+    return replicated.start_peer(stack, valkey, [*arguments, "--appendfsync", "always"])
+
+
+def measure(options: argparse.Namespace) -> dict[str, Row]:
     few = max(1, options.requests // 10)
 
     def writes(name: str, clients: int, requests: int) -> Row:
@@ -48,8 +52,7 @@ def measure(options: argparse.Namespace) -> dict[str, Row]:
     runs: dict[tuple[str, str], list[Row]] = {}
     with contextlib.ExitStack() as stack:
         environment = install_bullmq(stack.enter_context(tempfile.TemporaryDirectory(prefix="crema-bench-")))
-        systems = {"crema": replicated.start_crema(stack, "fsync"),
-                   "Valkey": replicated.start_peer(stack, valkey, [*arguments, "--appendfsync", "always"])}
+        systems = {"Valkey": start_valkey(stack), "crema": replicated.start_crema(stack, "fsync")}
         for what, (run, clients, count) in loads.items():
             for _ in range(options.rounds):
                 for name in shuffled(systems):

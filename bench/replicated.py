@@ -67,12 +67,17 @@ def start_peer(stack: contextlib.ExitStack, program: str, options: list[str]) ->
     return System(pids, numbers[0])
 
 
-def start_crema(stack: contextlib.ExitStack, durability: str = "interval") -> System:
+def serving_cluster(stack: contextlib.ExitStack, durability: str) -> harness.Cluster:
     cluster = harness.Cluster(3, buckets=[dict(BUCKET, durability=durability)], partitions=256)
     stack.callback(cluster.remove)
     stack.callback(cluster.stop)
     cluster.start()
     harness.wait_until(lambda: cluster["n1"].ask("SET", "begun", 1) == "OK", 20, "the bucket serves")
+    return cluster
+
+
+def start_crema(stack: contextlib.ExitStack, durability: str = "interval") -> System:
+    cluster = serving_cluster(stack, durability)
     primary = next(node for node in cluster if node.status()["counters"]["strong_primaries"] > 0)
     return System(steady.pids(cluster), primary.port)
 
