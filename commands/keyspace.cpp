@@ -54,14 +54,15 @@ const std::optional<entry>& keyspace::at(const std::string& key) {
   if (auto changed = changed_.find(key); changed != changed_.end())
     return changed->second;
   auto found = read_.find(key);
-  if (found == read_.end()) {
+  // An omitted value is asked for again, because this command may need it.
+  if (found == read_.end() || (found->second && found->second->omitted_bytes > 0)) {
     if (has_read_too_much()) {
       auto last = read_.extract(last_read_);
       read_.clear();
       read_.insert(std::move(last));
       read_bytes_ = 0;
     }
-    found = read_.emplace(key, is_flushed_ ? std::nullopt : stored_.read(key)).first;
+    found = read_.insert_or_assign(key, is_flushed_ ? std::nullopt : stored_.read(key)).first;
     read_bytes_ += value_bytes_of(found->second);
     work.charge(stored_read_units + value_bytes_of(found->second) / 4);
   }

@@ -70,6 +70,7 @@ constexpr uint16_t first_with_owner_quorums = 32, first_with_context_marks = 32;
 /// The delta of a causal increment has the dependencies of the earlier increments that its total includes.
 constexpr uint16_t first_with_counted_pasts = 32;
 constexpr uint16_t first_with_score_bounds = 32;
+constexpr uint16_t first_with_mixed_queries = 32, first_with_hot_scripts = 32;
 constexpr uint16_t first_with_confirmed_copies = 32, first_with_roll_calls = 32;
 constexpr uint16_t first_with_sloppy_listings = 32;
 constexpr uint16_t first_with_sibling_amendments = 32, first_with_amending_tombstones = 32;

@@ -211,6 +211,12 @@ namespace crema::protocol {
   BUG(group_replies_early) \
   BUG(given_up_member_commits) \
   BUG(retry_follows_hint) \
+  BUG(omitted_value_read) \
+  BUG(write_passes_paused_attempt) \
+  BUG(undeclared_change_unseen) \
+  BUG(prefetched_key_unlocked) \
+  BUG(page_of_unlocked_tree) \
+  BUG(read_participant_excused) \
   BUG(round_position_not_fixed) \
   BUG(round_position_uncommitted) \
   BUG(round_without_lease) \

@@ -161,6 +161,7 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
       return answers_.report_progress(paused->request);
     }
     sliced_.cancel(x->id);
+    release_deferred(x->id);
   }
   prefetch_keys(context_.objects(), x->id, command.what);
   storage::pending_loads loads;
@@ -173,7 +174,7 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
 }
 
 void request_scheduler::admit(waiting_request request, held_partition& x, lease_instant now) {
-  const auto* paused = sliced_.find(x.id);
+  const auto* paused = is_occupied(x.id) ? sliced_.find(x.id) : nullptr;
   auto is_free = paused == nullptr || protocol::planted(protocol::bug::sliced_request_overtaken);
   if (is_free && !waiting_.has_line(x.id) && has_time(now)) {
     attempt(std::move(request), x, context_.on_lane());
@@ -209,7 +210,8 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
     return wait(std::move(request), wait_reason::eviction);
   }
   const auto& what = request.command.what;
-  if (!request.needs_slices && (on_lane || request.uses_locks || what.together || !has_script(what))) {
+  auto is_second = is_paused(x.id) && !is_occupied(x.id);
+  if (!request.needs_slices && (on_lane || is_second || request.uses_locks || what.together || !has_script(what))) {
     auto reason = try_inline(request, x);
     if (request.needs_slices && what.together) // Its gateway then sends the commands one by one.
       return answers_.answer_with(request, {});
@@ -218,6 +220,10 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
     if (reason)
       wait(std::move(request), *reason);
     return;
+  }
+  if (is_second) {
+    x.primary()->home().defer(request.command.id);
+    return wait(std::move(request), wait_reason::paused_attempt);
   }
   auto has_room = sliced_.has_room(has_script(what)); // Without room, a script may still end in its first slice.
   on_slice(sliced_.start(std::move(request), [this, &x](const client_command& command) {
@@ -261,7 +267,7 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   held_.wake(x); // Even a request that is given up may have removed an expired key.
   auto writes = primary.writes();
   auto reason = primary.try_run(command, wall_time_of(context_.env()), now, budget);
-  auto changed = primary.writes() != writes;
+  auto changed = !reason && primary.writes() != writes; // Others may have written during a pause.
   if (changed) {
     x.follow_budget(context_.env());
     held_.pace.on_write(command.from.node, now);
@@ -286,6 +292,14 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   return reason;
 }
 
+void request_scheduler::release_deferred(vnode_id partition) {
+  if (!is_paused(partition))
+    waiting_.for_each([&](const waiting_request& x) {
+      if (x.partition == partition)
+        waiting_.release(x.command.id, wait_reason::paused_attempt);
+    });
+}
+
 void request_scheduler::on_slice(std::unique_ptr<running> ended) {
   if (ended && ended->waits_for)
     wait(std::move(ended->request), *ended->waits_for);
@@ -308,8 +322,7 @@ void request_scheduler::on_transaction(held_partition& x, const protocol::strong
 }
 
 bool request_scheduler::may_step(const held_partition& x, bool in_turn) const {
-  return x.primary() != nullptr && transactions_.can_step(x, in_turn) &&
-         (!is_paused(x.id) || x.primary()->home().is_running());
+  return x.primary() != nullptr && transactions_.can_step(x, in_turn) && !is_occupied(x.id);
 }
 
 void request_scheduler::step_transactions(held_partition& x, bool in_turn) {
@@ -320,13 +333,13 @@ void request_scheduler::step_transactions(held_partition& x, bool in_turn) {
 }
 
 bool request_scheduler::may_run_line(held_partition& x, bool on_lane, lease_instant now) const {
-  if (!waiting_.has_line(x.id) || is_paused(x.id))
+  if (!waiting_.has_line(x.id) || is_occupied(x.id))
     return false;
   const auto& first = waiting_.first(x.id);
   if (first.reason == wait_reason::eviction &&
       (x.primary()->holds_writes() || waits_for_other_partitions(first, x, context_)))
     return false;
-  return (!first.needs_slices || (!on_lane && sliced_.has_room(has_script(first.command.what)))) &&
+  return (!first.needs_slices || is_paused(x.id) || (!on_lane && sliced_.has_room(has_script(first.command.what)))) &&
          x.primary()->may_begin(now);
 }
 
@@ -373,6 +386,7 @@ void request_scheduler::go_on() {
       on_slice(sliced_.resume(last_slice_));
       held_.wake(*held_.find(last_slice_)); // It may have asked other partitions.
     }
+    release_deferred(last_slice_);
   }
   for (auto* x : std::vector{held_.busy})
     step_transactions(*x, true);
@@ -424,11 +438,21 @@ bool request_scheduler::review(running& x, lease_instant now) {
   } else {
     auto is_busy = limits.busy_after.count() > 0 && now >= x.began + limits.busy_after;
     if (script && !script->is_busy.exchange(is_busy) && is_busy)
-      for (const auto& other : waiting_.take_if([&](const waiting_request& y) { return y.partition == partition; }))
-        answers_.refuse(other, errc::busy, long_scripts::busy_text(script->is_function));
+      refuse_behind(x, now);
     return true;
   }
   return false;
+}
+
+void request_scheduler::refuse_behind(const running& x, lease_instant now) {
+  auto partition = x.request.partition;
+  const auto& locks = held_.find(partition)->primary()->locks();
+  auto is_behind = [&](const waiting_request& y) {
+    return y.partition == partition && (is_occupied(partition) || y.reason == wait_reason::paused_attempt ||
+                                        locks.wait_of(y.command.id, now).is_paused);
+  };
+  for (const auto& other : waiting_.take_if(is_behind))
+    answers_.refuse(other, errc::busy, long_scripts::busy_text(x.script->is_function));
 }
 
 void request_scheduler::cancel_if(const std::function<bool(vnode_id)>& term_ends) {
@@ -448,16 +472,20 @@ void request_scheduler::on_time(const std::vector<held_partition*>& visited, lea
   transactions_.on_time();
   auto has_ended = [this](auto request) { return waiting_.find(request) == nullptr; };
   for (auto* x : visited)
-    if (x->primary() != nullptr && !is_paused(x->id)) {
+    if (x->primary() != nullptr && !is_occupied(x->id)) {
       x->primary()->locks().remove_waiters_if(has_ended);
       if (x->primary()->home().give_up_if(has_ended))
         held_.wake(*x);
     }
-  for (const auto& [id, x] : sliced_.all())
+  for (const auto& [id, x] : sliced_.all()) {
     held_.find(id)->primary()->on_long_request(x->request.command.id, x->began, now);
+    held_.wake(*held_.find(id));
+    if (x->script && x->script->is_busy)
+      refuse_behind(*x, now);
+  }
   auto can_run_elsewhere = [this](const waiting_request& x) {
     auto& home = *held_.find(x.partition);
-    return is_paused(x.partition) && home.primary()->locks().pause() &&
+    return is_occupied(x.partition) && home.primary()->locks().pause() &&
            is_guest(x.command.what, home.partition->settings());
   };
   if (!sliced_.empty())

@@ -11,6 +11,7 @@
 // Invariants:
 //   * A request runs only with a budget, and an attempt that is given up has no effect.
 //   * A slice runs only while the request could also begin, so it is as if all of it happened in its last slice.
+//   * Only short requests run beside a paused attempt. Its locks protect what it has read.
 //   * A long request and those behind it outlast their deadlines only while their coordinators probe, work goes on,
 //     and no copy of them has taken effect. So a reply is kept for as long as a copy can arrive.
 #pragma once
@@ -56,8 +57,10 @@ public:
   /// The time at which has_ready() or has_loaded() may become true without an event. The loading thread does not wake
   /// the shard.
   std::optional<lease_instant> poll_due() const;
-  /// True while a request of the partition is between two slices. Nothing else may change its keys then.
+  /// True while a request of the partition is between two slices.
   bool is_paused(vnode_id id) const { return sliced_.find(id) != nullptr; }
+  /// The same, unless that request is an attempt, which has locks instead. Nothing else may change keys then.
+  bool is_occupied(vnode_id id) const { return is_paused(id) && !held_.find(id)->primary()->home().is_running(); }
   bool has_sliced() const { return !sliced_.empty(); }
   /// Lets the requests go on that the primary has released. @pre x.primary() is not null.
   void release_attempts(held_partition& x);
@@ -83,11 +86,13 @@ private:
 
   void admit(waiting_request request, held_partition& x, lease_instant now);
   void wait(waiting_request request, wait_reason reason);
-  /// Runs the request, starts its slices, or lets it wait. @pre no request of the partition is paused.
+  /// Runs the request, starts its slices, or lets it wait. @pre the partition is not occupied.
   void attempt(waiting_request request, held_partition& x, bool on_lane);
   sliced_requests::outcome try_inline(waiting_request& request, held_partition& x);
   sliced_requests::outcome try_run(const protocol::strong::client_command& command, held_partition& x,
                                    protocol::strong::request_budget& budget);
+  /// Lets the long requests go on that have waited for a paused attempt, if that has ended its run.
+  void release_deferred(vnode_id partition);
   void on_slice(std::unique_ptr<running> ended);
   void run_line(held_partition& x, bool on_lane);
   bool may_step(const held_partition& x, bool in_turn) const;
@@ -100,6 +105,8 @@ private:
 
   /// Ends the request if it is killed, over its limit or given up. @returns false if it has ended.
   bool review(running& x, lease_instant now);
+  /// Refuses the requests that wait for a script that has become busy.
+  void refuse_behind(const running& x, lease_instant now);
   bool may_resume(const running& x, lease_instant now) const;
   bool is_given_up(const running& x, lease_instant now) const;
 

@@ -21,7 +21,9 @@ bool scheduler_answers::makes_progress(const waiting_request& x, lease_instant n
   auto works = [&](const sliced_requests::running& y) {
     return now < y.thread->waits_since().value_or(now) + load_max;
   };
-  if (const auto* paused = sliced_.find(x.partition))
+  const auto* paused = sliced_.find(x.partition);
+  if (paused != nullptr &&
+      (!primary.home().is_running() || &x == &paused->request || x.reason == wait_reason::paused_attempt))
     return works(*paused);
   if (auto attempt = primary.home().attempt_of(x.command.id))
     return !primary.driver().silent_for(*attempt, now);
@@ -72,7 +74,7 @@ std::string scheduler_answers::awaited_lock(const waiting_request& x, lease_inst
   }
   if (x.reason != wait_reason::lock)
     return {};
-  auto [home, silent] = primary.locks().wait_of(x.command.id, now);
+  auto [home, silent, is_paused] = primary.locks().wait_of(x.command.id, now);
   auto words = fmt::format("a lock in partition {}", x.partition.partition);
   if (home)
     words += fmt::format(", held by a request of partition {}", *home);

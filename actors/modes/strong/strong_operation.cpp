@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/waiting_requests.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
+#include "protocol/modes/strong/transactions/request_plan.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -68,10 +69,16 @@ bool strong_operation::is_outdated(const protocol::ring& ring) const {
 /// Chooses the request's home. That must not change once a copy may have run, because only home keeps the reply.
 void strong_operation::follow_hint() {
   auto bytes_max = hints_.empty() ? size_t{16} << 10 : size_t{256} << 10;
-  if (!request.crosses || request.read_only || request.partition || request.value.size() > bytes_max)
+  auto may_cross = request.crosses || (request.needs_outcome && !bucket->in_one_partition); // It may be a script.
+  if (!may_cross || request.read_only || request.partition || request.value.size() > bytes_max)
     return;
   auto what = protocol::strong::decode_request(request.value);
-  if (const auto* key = what ? hints_.choose(*what, context_.now, !is_common_home_writable()) : nullptr)
+  if (!what)
+    return;
+  script_ = protocol::strong::writing_script_of(*what);
+  if (hints_.scripts.has(script_) && is_common_home_writable())
+    partition = partition_of(protocol::strong::hot_keys::common_home);
+  else if (const auto* key = request.crosses ? hints_.choose(*what, context_.now, !is_common_home_writable()) : nullptr)
     partition = partition_of(*key);
 }
 
@@ -326,6 +333,8 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
       permits_[{bucket->id, partition}] = {context_.env->self, asked_at_, answer.permit_time(), answer.committed()};
     if (answer.hot_key != 0)
       hints_.add(answer.hot_key, context_.now);
+    if (script_ != 0)
+      hints_.scripts.on_run(script_, answer.hot_key == protocol::strong::hot_keys::undeclared);
     return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data), answer.hot_key);
   }
   if (reads_here_ || (answer.status == errc::behind && !request.scripts.empty()))

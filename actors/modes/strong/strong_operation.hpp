@@ -83,6 +83,7 @@ private:
   protocol::strong::hot_keys& hints_;
   uint64_t client_;
   uint64_t number_;
+  uint64_t script_ = 0; // As from writing_script_of(), if the request may follow hints.
   protocol::monotonic deadline_;
   protocol::monotonic commits_until_{}; // The answer is awaited until then, even after the deadline.
   lease_instant asked_at_{};            // When the primary was last asked.

@@ -228,7 +228,7 @@ bool strong_rules::has_long_work() const {
 
 /// A purge goes first, because requests wait for it.
 void strong_rules::note_chores(held_partition& x) {
-  if (x.partition->has_chores() && !requests_.is_paused(x.id) && !std::exchange(x.has_chores, true))
+  if (x.partition->has_chores() && !requests_.is_occupied(x.id) && !std::exchange(x.has_chores, true))
     x.partition->copy().has_flush_mark() ? chores_.push_front(x.id) : chores_.push_back(x.id);
 }
 
@@ -242,7 +242,7 @@ void strong_rules::go_on() {
       continue;
     x->has_chores = false;
     x->follow_budget(context_.env());
-    if (x->partition->has_chores() && !requests_.is_paused(x->id) && !x->store.has_unwritten())
+    if (x->partition->has_chores() && !requests_.is_occupied(x->id) && !x->store.has_unwritten())
       x->partition->do_chores(wall_time_of(context_.env()));
     x->follow_budget(context_.env());
     held_.unsealed_units += x->primary() != nullptr && x->primary()->open().is_large() ? many_units() : 0;

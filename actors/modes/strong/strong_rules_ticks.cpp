@@ -67,12 +67,12 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     if (x->partition->settings().budget.is_urgent)
       eviction_polls_.on_urgent(now);
     auto is_paused = requests_.is_paused(id);
-    if (!is_paused)
+    if (!requests_.is_occupied(id))
       x->partition->clean(wall);
     if (x->partition->is_busy()) // The next partition must not evict for the same excess.
       x->follow_budget(env);
     if (auto* primary = x->primary()) {
-      primary->serve_waiters(wall, now, !is_paused);
+      primary->serve_waiters(wall, now, !requests_.is_occupied(id));
       requests_.release_attempts(*x);
     }
     x->partition->on_time(now, sender(*x));

@@ -42,15 +42,19 @@ std::string transaction_commands::some_of(std::string_view letters, size_t least
 
 std::vector<transaction_commands::command> transaction_commands::wide_read() {
   std::vector<command> all;
-  if (random_.one_in(3))
-    return {read_undeclared()};
+  if (random_.one_in(3)) // Its value is omitted, unless another command needs it.
+    all.push_back({"STRLEN", group_ + some_of(string_letters, 1).front()});
+  if (random_.one_in(3)) {
+    all.insert(random_.one_in(2) ? all.begin() : all.end(), read_undeclared());
+    return all;
+  }
   if (random_.one_in(2)) {
     auto& mget = all.emplace_back(1, "MGET");
     for (auto letter : some_of(string_letters, 2))
       mget.push_back(group_ + letter);
     return all;
   }
-  all.push_back({"EXISTS", element_}); // The home is then any partition.
+  all.insert(all.begin(), {"EXISTS", element_}); // The home is then any partition.
   for (auto letter : some_of(checked_letters, 2))
     all.push_back(read(letter));
   if (random_.one_in(8))
@@ -107,6 +111,10 @@ std::vector<key_view> views_in(const commands::arguments& command, const command
   const auto& items = told.items;
   if (name == "GET" || name == "LRANGE")
     return {view_of_value(command[1], told)};
+  if (name == "STRLEN") {
+    auto length = static_cast<size_t>(told.number) / appended_bytes;
+    return {key_view{command[1], length, length}};
+  }
   if (is_checked_append(command)) {
     auto before = static_cast<size_t>(told.number) / (name == "APPEND" ? appended_bytes : 1) - 1;
     return {key_view{command[1], before, before}};

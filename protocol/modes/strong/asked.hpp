@@ -23,6 +23,7 @@ enum class wait_reason : uint8_t {
   lease,          ///< The term has not begun, or an in-sync owner is not held by a lease.
   record,         ///< A record is being loaded from the disk.
   sliced_request, ///< A long request has the partition, or this one is long and waits for its turn.
+  paused_attempt, ///< It is long, and so is an attempt that is paused in its partition.
   older_client,   ///< An older blocked client has an offer for one of its keys.
   eviction,       ///< It adds data, and the partition is too far above its budget.
   lock,           ///< A request across partitions has locked one of its keys.

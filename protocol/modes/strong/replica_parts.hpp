@@ -109,6 +109,11 @@ struct replica_parts {
     static_assert(stored_formats[stored_format::periods].first_version == first_with_lock_modes);
     return support_of(stored_format::periods) != commands::collection_support::refused;
   }
+  /// The same for first_with_mixed_queries and first_with_hot_scripts.
+  bool members_know_mixed_queries() const {
+    static_assert(stored_formats[stored_format::amendments].first_version == first_with_mixed_queries);
+    return support_of(stored_format::amendments) != commands::collection_support::refused;
+  }
   /// No key or field has expired here by a later time. An attempt may have used the faster clock of another node.
   wall_time expiry_time(wall_time wall) {
     if (wall.confirmed && last_expired > wall.ms + wall_time::clocks_apart_ms) // The clocks were set back.

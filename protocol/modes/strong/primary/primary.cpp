@@ -26,6 +26,9 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
     replica_.tally.lease_waits += serves() && !keys_.open.is_flushing() && !replica_.is_held ? 1 : 0;
     return wait_reason::lease;
   }
+  std::optional<lock_table::acting_as> intruder;
+  if (const auto& pause = participant_.pause(); planted(bug::write_passes_paused_attempt) && pause && pause->attempt)
+    intruder.emplace(keys_.locks, *pause->attempt);
   try {
     auto reason = run_unless_locked(x, wall, now, budget);
     if (!keys_.locks.empty())
@@ -222,8 +225,11 @@ void primary::exchange_transactions(lease_instant now) {
 
 void primary::on_long_request(request_id id, lease_instant began, lease_instant now) {
   constexpr tunable_time short_max{std::chrono::milliseconds{50}, 1, 40};
-  if (now >= began + short_max())
-    participant_.begin_pause({began, home_.is_running() ? home_.attempt_of(id) : std::nullopt});
+  if (now < began + short_max())
+    return;
+  participant_.begin_pause({began, home_.is_running() ? home_.attempt_of(id) : std::nullopt});
+  if (home_.is_running())
+    home_.on_long_run();
 }
 
 void primary::step_transactions(wall_time wall, lease_instant now, request_budget& budget) {

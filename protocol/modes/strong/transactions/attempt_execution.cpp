@@ -3,6 +3,7 @@
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
+#include "protocol/modes/strong/transactions/hot_keys.hpp"
 #include "protocol/modes/strong/transactions/tree_placement.hpp"
 
 #include <numeric>
@@ -72,6 +73,7 @@ std::optional<attempt_draft> attempt_execution::draft(const full_owners& full, b
 
 bool attempt_execution::run_member(const request& x, const full_owners& full, keyspace& keys) {
   no_touch_ = x.no_touch;
+  needs_values_ = false;
   if (!x.transaction && !has_script(x)) // The gateway lists more keys from snapshots.
     listed_keys_left_ = all_keys_max;
   auto& done = draft_.done.emplace_back();
@@ -83,11 +85,32 @@ bool attempt_execution::run_member(const request& x, const full_owners& full, ke
     draft_.reports.push_back(key_change::of_everything());
   else if (done.changed && !attempt_.pace.is_guessing())
     draft_.reports.push_back(change_of(x, *changes, budget()));
+  if (!attempt_.pace.is_guessing() && has_hot_undeclared_key(x, *changes))
+    done.hot_key = hot_keys::undeclared;
   if (changes_.empty())
     changes_.swap(*changes);
   for (auto& [key, holds] : *changes)
     changes_[key] = std::move(holds);
   return true;
+}
+
+/// Members that also meet on a declared key are grouped by that one, so their undeclared keys do not become contended.
+bool attempt_execution::has_hot_undeclared_key(const request& x, const key_changes& changes) {
+  constexpr size_t changes_max = 100;
+  if (changes.empty() || changes.size() > changes_max || writing_script_of(x) == 0)
+    return false;
+  auto declared = group_keys::of(x);
+  auto is_met = [&](const std::string* key) { return changes.count(*key) > 0 && changes_.count(*key) > 0; };
+  auto meets_on_declared = any_of(declared.keys, is_met), is_hot = false;
+  for (const auto& change : changes) {
+    const auto& name = change.first;
+    if (declared.bytes == 0 || any_of(declared.keys, [&name](const std::string* key) { return *key == name; }))
+      continue;
+    if (!meets_on_declared && is_met(&name))
+      attempt_.contended.add(name);
+    is_hot = is_hot || attempt_.contended.has(name);
+  }
+  return is_hot;
 }
 
 void attempt_execution::require_own_attempt() const {
@@ -105,6 +128,7 @@ void attempt_execution::fail_with(outcome done) {
 /// A command cannot go on without a page, but the next commands can tell which pages they need. They run without the
 /// earlier changes, because the interrupted command may have left a tree half changed.
 reply attempt_execution::run_command(const arguments& args, keyspace& keys) {
+  needs_values_ = needs_values(args);
   try {
     return execution::run_command(args, keys);
   } catch (const commands::run_interrupted&) {
@@ -186,17 +210,19 @@ void attempt_execution::await_records() {
 }
 
 std::optional<entry> attempt_execution::read(const std::string& key) {
-  if (auto changed = changes_.find(key); changed != changes_.end())
+  if (auto changed = changes_.find(key);
+      changed != changes_.end() && !(planted(bug::undeclared_change_unseen) && attempt_.contended.has(key)))
     return changed->second;
-  const auto* found = attempt_.records.key(key);
+  const auto* found = attempt_.records.key(key, needs_values_);
   if (found == nullptr && attempt_.pace.take_key_wait()) {
     await_records();
-    found = attempt_.records.key(key);
+    found = attempt_.records.key(key, needs_values_);
   }
   if (found == nullptr) {
     if (!attempt_.pace.take_guess())
       throw commands::run_interrupted{};
-    return std::nullopt;
+    const auto* remembered = attempt_.recent != nullptr ? attempt_.recent->find(key) : nullptr;
+    return remembered != nullptr ? remembered->holds : std::nullopt;
   }
   attempt_.pace.on_read();
   const auto& holds = *found;
@@ -205,13 +231,17 @@ std::optional<entry> attempt_execution::read(const std::string& key) {
   return holds;
 }
 
-/// Home's own pages cannot change while their key is locked.
+/// Home's own pages cannot change while their key is locked. The attempt may lose its locks during a pause.
 std::string attempt_execution::read_page(const std::string& name) {
   attempt_.pace.on_read();
   if (leader_keys_ && leader_keys_->pages().has(name))
     return leader_keys_->pages().read_page(name);
-  if (route_of(name) == home().partition)
-    return execution::read_page(without_route(name));
+  if (route_of(name) == home().partition) {
+    auto page = execution::read_page(without_route(name));
+    if (attempt_.records.has_ended())
+      throw commands::run_interrupted{};
+    return page;
+  }
   if (route_of(name) >= home().partitions)
     commands::abort_as_damaged();
   auto& records = attempt_.records;

@@ -2,7 +2,9 @@
 // a bucket of one partition, and each request sees the changes of those before it. A run changes nothing: its result is
 // a draft.
 //
-// Invariant: a run that has missed a record has no result.
+// Invariants:
+//   * A run that has missed a record has no result.
+//   * An omitted value counts as missing for a command that may look at it.
 #pragma once
 
 #include "commands/key_uses.hpp"
@@ -32,10 +34,12 @@ public:
   struct attempt_parts {
     fetched_records& records;
     run_pace& pace;
+    contended_writes& contended;
     /// Sends the queries, and suspends the run until they are answered. Returns false if the run has to end instead.
     std::function<bool()> wait;
     std::vector<member> members;
     bool collects_uses;
+    const recent_records* recent = nullptr; ///< Set for a dry run, which takes its guesses from there.
   };
 
   attempt_execution(primary_keys& all, wall_time wall, request_budget& budget, attempt_parts attempt)
@@ -71,6 +75,8 @@ private:
   bool is_group() const { return attempt_.members.size() > 1; }
   /// @returns false if the member has failed or was refused.
   bool run_member(const request& x, const full_owners& full, keyspace& keys);
+  /// True if a script has changed a contended key that it does not declare. @pre `changes` are not in changes_ yet.
+  bool has_hot_undeclared_key(const request& x, const key_changes& changes);
   /// Fails the running member of a group, because a group cannot be suspended, and because participants would answer
   /// commands without the changes of earlier members.
   void require_own_attempt() const;
@@ -101,6 +107,7 @@ private:
   std::set<partition_id> budgeted_;                     // Those that have to be within their budgets.
   size_t listed_keys_left_ = SIZE_MAX;
   bool no_touch_ = false;
+  bool needs_values_ = false; // Of the running command.
 };
 
 } // namespace crema::protocol::strong

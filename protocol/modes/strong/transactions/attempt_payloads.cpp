@@ -149,7 +149,7 @@ std::string encode(const record_query& x) {
   std::string bytes;
   payload_writer out{bytes};
   out.varint(x.now_ms);
-  out.flag(x.omits_strings);
+  out.u8(x.whole_keys ? *x.whole_keys + 1 : 0);
   out.put(x.keys);
   out.put(x.pages);
   out.put(x.commands);
@@ -160,7 +160,9 @@ std::string encode(const record_query& x) {
 
 std::optional<record_query> decode_record_query(std::string_view bytes) {
   payload_reader in{bytes};
-  record_query x{in.varint(), in.flag()};
+  record_query x{in.varint()};
+  if (auto number = in.u8(); number != 0)
+    x.whole_keys = number - 1;
   in.get(x.keys);
   in.get(x.pages);
   in.get(x.commands);

@@ -16,8 +16,12 @@ struct remote_waiter {
 };
 
 struct record_query {
-  uint64_t now_ms = 0;        ///< The time of the attempt. 0: it is not confirmed.
-  bool omits_strings = false; ///< The lengths of strings are enough.
+  static constexpr size_t whole_keys_max = 254;
+
+  uint64_t now_ms = 0; ///< The time of the attempt. 0: it is not confirmed.
+  /// If set, only so many of the first `keys` need the values of their strings, and the others only the lengths.
+  /// Releases before first_with_mixed_queries take any number for 0.
+  std::optional<uint8_t> whole_keys{};
   std::vector<std::string> keys{}, pages{};
   std::vector<arguments> commands{};    ///< These change no key. They run only when all `keys` are answered.
   std::vector<remote_waiter> waiters{}; ///< Oldest first. Releases before first_with_lock_modes take at most one.

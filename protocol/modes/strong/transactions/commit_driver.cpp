@@ -195,7 +195,9 @@ bool commit_driver::is_long(attempt_id id) const {
 
 /// A queued attempt holds nothing, but its place in the line keeps younger ones from the other keys that it wants.
 std::optional<partition_id> commit_driver::busy_for(attempt_id id, const running_attempt& x) const {
-  if (own_.pause() && !is_long(id) && !x.is_queued && !planted(bug::paused_home_keeps_locks))
+  const auto& pause = own_.pause();
+  auto is_held_up = pause && !is_long(id) && (!pause->attempt || x.past.needs_slices);
+  if (is_held_up && !x.is_queued && !planted(bug::paused_home_keeps_locks))
     return id.home;
   for (const auto& [at, to] : x.callees)
     if (to.busy)

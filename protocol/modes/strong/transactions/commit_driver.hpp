@@ -35,6 +35,9 @@ public:
   /// Begins the next attempt of a request, after the answer `yield` or `restart`. No pause is needed: the calls of the
   /// new attempt are held back until it has the locks that the old one had to yield. Ends the old attempt.
   attempt_id begin_again(attempt_id old);
+  bool has(attempt_id id) const { return attempts_.count(id) > 0; }
+  /// The request runs only in slices, so its attempts withdraw while another one is paused at home.
+  void defer(attempt_id id) { attempts_.at(id).past.needs_slices = true; }
   /// Names the locks for which the attempt after this one has to queue.
   void queue_next(attempt_id id, partition_id at, lock_set locks);
   /// Upgrades the attempt's locks at home. @returns false if it has to begin again.
@@ -46,11 +49,13 @@ public:
   void lock(attempt_id id, partition_id at, lock_set locks, std::string query);
   void prepare(attempt_id id, partition_id at, std::string changes);
   void confirm(attempt_id id, partition_id at);
+  /// The attempt has used nothing of this partition, which therefore need not vote.
+  void excuse(attempt_id id, partition_id at) { attempts_.at(id).callees.at(at).must_vote = false; }
   /// The answers to calls: granted, vote, refused, unavailable, yield or restart. The attempt may have ended since.
   /// A withdrawal is a `restart` whose `busy` names the awaited partition.
   transaction_outbox take_answers() { return std::exchange(answers_, {}); }
   /// Adds the commit record to the open entry, and ends the attempt. The caller adds home's changes and the reply in
-  /// the same step. @pre every other partition that was passed to lock() has voted on a prepare.
+  /// the same step. @pre every other partition that was passed to lock() has voted on a prepare, or is excused.
   /// @returns false, and does nothing, if home's own locks are lost.
   bool commit(attempt_id id);
   /// Releases all locks, and aborts what is prepared. Does nothing if the attempt has ended.
@@ -89,6 +94,7 @@ private:
   struct request_history {
     unsigned withdrawals = 0, failed_upgrades = 0;
     std::chrono::nanoseconds longest_run{};
+    bool needs_slices = false;
   };
   struct running_attempt {
     attempt_age age;

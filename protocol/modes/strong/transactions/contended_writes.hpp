@@ -1,5 +1,4 @@
-// The keys on which attempts of one home have lately failed to upgrade a lock. Later attempts lock them exclusively at
-// once, so that scripts that change a hot key do not all run twice. Only speed depends on it.
+// The keys and scripts whose writes have lately met others. Only speed depends on them.
 #pragma once
 
 #include "base/tunable.hpp"
@@ -9,16 +8,18 @@
 
 namespace crema::protocol::strong {
 
-class contended_writes {
+template <class Key>
+class contention_marks {
 public:
-  bool has(const std::string& key) const { return reads_left_.count(key) > 0; }
-  void add(const std::string& key) {
-    if (reads_left_.size() >= keys_max())
+  bool empty() const { return reads_left_.empty(); }
+  bool has(const Key& key) const { return reads_left_.count(key) > 0; }
+  void add(const Key& key) {
+    if (reads_left_.size() >= keys_max() && !has(key))
       reads_left_.clear();
     reads_left_[key] = reads_max;
   }
   /// A key is forgotten when a few attempts in a row have left it unchanged.
-  void on_use(const std::string& key, bool is_changed) {
+  void on_use(const Key& key, bool is_changed) {
     auto found = reads_left_.find(key);
     if (found == reads_left_.end())
       return;
@@ -31,7 +32,18 @@ private:
   static constexpr tunable<size_t> keys_max{64, 1, 3};
   static constexpr unsigned reads_max = 4;
 
-  std::map<std::string, unsigned> reads_left_;
+  std::map<Key, unsigned> reads_left_;
+};
+
+/// The keys on which attempts of one home have failed to upgrade a lock, and the undeclared keys on which members of a
+/// group have met. Later attempts lock them exclusively at once, so that scripts that change them do not all run twice.
+using contended_writes = contention_marks<std::string>;
+
+/// The scripts that change such a key without declaring it, by writing_script_of().
+class contended_scripts : contention_marks<uint64_t> {
+public:
+  using contention_marks::empty, contention_marks::has;
+  void on_run(uint64_t script, bool is_contended) { is_contended ? add(script) : on_use(script, false); }
 };
 
 } // namespace crema::protocol::strong

@@ -5,8 +5,15 @@
 namespace crema::protocol::strong {
 
 void fetched_pages::on_head(const commands::collection_head& head) {
+  trees_.insert(head.numbers.tree_id);
   for (const auto& root : head.as_garbage())
     add_children(root);
+}
+
+/// The name of a page begins with the id of its tree, and no id is the beginning of another.
+bool fetched_pages::knows_tree_of(const std::string& name) const {
+  auto next = trees_.upper_bound(name);
+  return next != trees_.begin() && name.rfind(*std::prev(next), 0) == 0;
 }
 
 void fetched_pages::add_children(const commands::garbage& parent) {
@@ -86,6 +93,22 @@ void fetched_pages::add_edges(std::vector<std::string>& names) {
         use(edge);
     }
   }
+}
+
+std::vector<std::string> fetched_pages::worth_fetching(const std::string& tree_id) const {
+  constexpr size_t names_max = 8;
+  auto is_at_edge = [this](const std::string& name) {
+    const auto* place = find_value(places_, name);
+    return place != nullptr && (place->second == 0 || place->second + 1 == families_[place->first].numbers.size());
+  };
+  std::vector<std::string> names;
+  for (auto x = pages_.lower_bound(tree_id); x != pages_.end() && x->first.rfind(tree_id, 0) == 0; ++x) {
+    if (x->second.is_used || is_at_edge(x->first))
+      names.push_back(x->first);
+    if (names.size() > names_max) // The tree was scanned.
+      return {};
+  }
+  return names;
 }
 
 void fetched_pages::clear() {

@@ -14,6 +14,8 @@ namespace crema::protocol::strong {
 class fetched_pages {
 public:
   void on_head(const commands::collection_head& head);
+  /// True if on_head() has had the head of this page's tree.
+  bool knows_tree_of(const std::string& name) const;
   void add(std::string name, std::string body);
   /// Null: the page has to be fetched.
   const std::string* use(const std::string& name);
@@ -21,6 +23,8 @@ public:
   std::vector<std::string> to_fetch(const std::string& name);
   /// Appends the next missing pages at both ends of the first few trees.
   void add_edges(std::vector<std::string>& names);
+  /// A few pages of the tree that the next attempt may need: those that were used, or are at an end.
+  std::vector<std::string> worth_fetching(const std::string& tree_id) const;
   size_t bytes() const { return bytes_; }
   /// Frees the pages. Their keys are still locked, so they can be fetched again.
   void clear();
@@ -39,6 +43,7 @@ private:
   void add_children(const commands::garbage& parent);
 
   std::map<std::string, page> pages_;
+  std::set<std::string> trees_;
   std::set<std::string> asked_; // Since the last answer.
   std::vector<siblings> families_;
   std::map<std::string, std::pair<size_t, size_t>>

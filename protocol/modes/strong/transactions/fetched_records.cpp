@@ -3,13 +3,29 @@
 #include "base/pause_point.hpp"
 #include "protocol/modes/strong/transactions/tree_placement.hpp"
 
+#include <algorithm>
 #include <cassert>
 
 namespace crema::protocol::strong {
 
-fetched_records::fetched_records(commit_driver& driver, const partition_settings& home, attempt_id id, bool is_shared,
+namespace {
+
+/// The next write at the end of a queue needs the page that a split has just created.
+void append_new_pages(std::vector<std::string>& names, const std::string& tree_id, const partition_changes& changes) {
+  constexpr size_t changed_pages_max = 16;
+  if (changes.pages.size() > changed_pages_max)
+    return;
+  for (const auto& [name, change] : changes.pages)
+    if (change.what == commands::page_change::kind::created && name.rfind(without_route(tree_id), 0) == 0)
+      names.push_back(with_route(route_of(tree_id), name));
+}
+
+} // namespace
+
+fetched_records::fetched_records(commit_driver& driver, const replica_parts& home, attempt_id id, bool is_shared,
                                  record_query blank)
-    : driver_(driver), home_(home), id_(id), is_shared_(is_shared), is_exclusive_(driver.failed_upgrades(id) >= 2),
+    : driver_(driver), home_(home.settings), id_(id), is_shared_(is_shared),
+      is_exclusive_(driver.failed_upgrades(id) >= 2), may_mix_(home.members_know_mixed_queries()),
       blank_(std::move(blank)) {}
 
 fetched_records::key_slot& fetched_records::slot_of(const std::string& name, bool takes_lock) {
@@ -24,10 +40,28 @@ fetched_records::key_slot& fetched_records::slot_of(const std::string& name, boo
   return slot->second;
 }
 
-const std::optional<entry>* fetched_records::key(const std::string& name) {
+const std::optional<entry>* fetched_records::key(const std::string& name, bool needs_value) {
   auto& slot = slot_of(name, !planted(bug::undeclared_key_unlocked));
-  slot.is_used = true;
-  return slot.has_arrived ? &slot.holds : nullptr;
+  if (!std::exchange(slot.is_used, true))
+    used_partitions_.insert(home_.partition_of(name));
+  slot.need.needs_value |= needs_value;
+  if (!needs_value || !slot.holds || slot.holds->omitted_bytes == 0 || planted(bug::omitted_value_read))
+    return slot.has_arrived ? &slot.holds : nullptr;
+  if (!std::exchange(slot.awaits_value, true))
+    wanted_[home_.partition_of(name)].keys.push_back(keys_.find(name));
+  return nullptr;
+}
+
+void fetched_records::prefetch(const std::string& name, key_need need) {
+  auto& known = slot_of(name, need.is_declared || !planted(bug::prefetched_key_unlocked)).need;
+  known = {known.writes || need.writes, known.needs_value || need.needs_value, known.is_declared || need.is_declared};
+}
+
+void fetched_records::prefetch_page(const std::string& name) {
+  auto& x = wanted_[route_of(name)];
+  assert(!x.is_asked);
+  x.pages.push_back(without_route(name));
+  x.has_prefetched_pages = true;
 }
 
 const std::string* fetched_records::page(const std::string& name) {
@@ -51,6 +85,7 @@ const reply* fetched_records::reply_to(partition_id at, const arguments& command
   if (is_new) {
     auto& x = wanted_[at];
     x.commands.push_back(slot);
+    used_partitions_.insert(at);
     x.locks_all = x.locks_all || locks_all;
     bytes_ += sizeof(*slot) + command.size() * sizeof(std::string);
   }
@@ -60,8 +95,10 @@ const reply* fetched_records::reply_to(partition_id at, const arguments& command
 
 void fetched_records::send() {
   for (auto& [at, x] : wanted_)
-    if (!x.is_asked)
+    if (!x.is_asked) {
+      std::stable_partition(x.keys.begin(), x.keys.end(), [](auto slot) { return slot->second.need.needs_value; });
       ask(at, x);
+    }
 }
 
 void fetched_records::ask(partition_id at, wishes& x) {
@@ -71,10 +108,15 @@ void fetched_records::ask(partition_id at, wishes& x) {
   lock_set locks{{}, std::exchange(x.locks_all, false), is_shared_};
   size_t bytes = 0;
   for (auto slot : x.keys) {
+    const auto& need = slot->second.need;
+    if (!need.needs_value && !query.whole_keys && (may_mix_ || query.keys.empty())) {
+      if (query.keys.size() > record_query::whole_keys_max)
+        break;
+      query.whole_keys = query.keys.size();
+    }
     bytes += query.keys.emplace_back(slot->first).size();
-    auto is_undeclared = slot->second.is_used; // Declared keys are asked for before the first run.
-    auto is_upgradable = !is_shared_ && !is_exclusive_ && !slot->second.is_written &&
-                         !(is_undeclared && driver_.contended().has(slot->first));
+    auto is_upgradable =
+        !is_shared_ && !is_exclusive_ && !need.writes && (need.is_declared || !driver_.contended().has(slot->first));
     if (slot->second.takes_lock)
       (is_upgradable ? locks.upgradable : locks.keys).push_back(slot->first);
     if (query.keys.size() == items_max() || bytes > name_bytes_max)
@@ -104,7 +146,10 @@ bool fetched_records::on_granted(const transaction_message& grant) {
     x.keys.pop_front();
   }
   for (auto& body : told->pages) {
-    pages_.add(with_route(at, x.pages.front()), std::move(body));
+    auto name = with_route(at, x.pages.front());
+    if (!x.has_prefetched_pages ||
+        (!body.empty() && (pages_.knows_tree_of(name) || planted(bug::page_of_unlocked_tree))))
+      pages_.add(std::move(name), std::move(body));
     x.pages.pop_front();
   }
   if (!told->pages.empty()) // Most others were guesses, and the next run asks for those that it needs.
@@ -147,7 +192,7 @@ bool fetched_records::upgrade(const std::map<partition_id, partition_changes>& c
     pause_point();
     auto part = changes.find(home_.partition_of(name));
     auto is_changed = part != changes.end() && part->second.keys.count(name) > 0;
-    slot.is_written = slot.is_written || is_changed;
+    slot.need.writes |= is_changed;
     driver_.contended().on_use(name, is_changed);
     if (is_changed && part->first == home_.partition)
       at_home.emplace_back(name);
@@ -171,6 +216,7 @@ void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entr
     deadlines_.merge({expired_until_ms});
   slot.holds = std::move(holds);
   slot.has_arrived = true;
+  slot.awaits_value = false;
 }
 
 /// Pages and replies may describe the expired keys, so the next run asks for them again.
@@ -211,10 +257,32 @@ wall_time fetched_records::fix_time(wall_time wall) {
   return time_.emplace(ms != 0 ? ms : wall.ms, ms != 0);
 }
 
-void fetched_records::for_each_used_key(const std::function<void(const std::string&, bool)>& visit) const {
+void fetched_records::for_each_used_key(const std::function<void(const std::string&, key_need)>& visit) const {
   for (const auto& [name, slot] : keys_)
     if (slot.is_used)
-      visit(name, slot.is_written);
+      visit(name, slot.need);
+}
+
+recent_records::records fetched_records::to_remember(const std::map<partition_id, partition_changes>& changes) const {
+  constexpr size_t keys_max = 1000;
+  auto is_undeclared = [](const auto& x) { return x.second.is_used && !x.second.need.is_declared; };
+  recent_records::records all;
+  if (keys_.size() > keys_max || (pages_.bytes() == 0 && none_of(keys_, is_undeclared)))
+    return all;
+  for (const auto& [name, slot] : keys_) {
+    if (!slot.is_used)
+      continue;
+    const auto* part = find_value(changes, home_.partition_of(name));
+    const auto* changed = part != nullptr ? find_value(part->keys, name) : nullptr;
+    std::vector<std::string> pages;
+    if (auto head = head_with_tree(slot.holds); head && route_of(head->numbers.tree_id) != home_.partition) {
+      pages = pages_.worth_fetching(head->numbers.tree_id);
+      if (changed != nullptr)
+        append_new_pages(pages, head->numbers.tree_id, *part);
+    }
+    all.emplace_back(name, recent_records::record::of(changed != nullptr ? *changed : slot.holds, std::move(pages)));
+  }
+  return all;
 }
 
 void fetched_records::free_keys() {

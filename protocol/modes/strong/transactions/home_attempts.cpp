@@ -15,13 +15,14 @@ namespace {
 template <class T>
 class scoped_pointer {
 public:
-  scoped_pointer(const T*& pointer, const T& target) : pointer_(pointer) { pointer_ = &target; }
-  ~scoped_pointer() { pointer_ = nullptr; }
+  scoped_pointer(T*& pointer, T& target) : pointer_(pointer), before_(std::exchange(pointer, &target)) {}
+  ~scoped_pointer() { pointer_ = before_; }
   scoped_pointer(const scoped_pointer&) = delete;
   scoped_pointer& operator=(const scoped_pointer&) = delete;
 
 private:
-  const T*& pointer_;
+  T*& pointer_;
+  T* before_;
 };
 
 bool is_woken(const std::optional<remote_waiter>& x) { return x && x->ticket.order != wait_ticket::newcomer; }
@@ -140,36 +141,60 @@ void home_attempts::start(request_state& state, const turn& x) {
   plan.add(x.what, x.budget);
   for (const auto& follower : state.followers)
     plan.add(follower->what, x.budget);
-  record_query blank{x.wall.confirmed ? x.wall.ms : 0, plan.omits_strings};
+  record_query blank{x.wall.confirmed ? x.wall.ms : 0};
   if (x.waiter)
     blank.waiters.push_back({state.courtesies < courtesies_max ? x.waiter->ticket : wait_ticket{0}});
   for (const auto& follower : state.followers)
     if (const auto& waiter = follower->waiter; is_woken(waiter) && state.courtesies < courtesies_max)
       blank.waiters.push_back({waiter.value().ticket});
-  auto records = std::make_shared<fetched_records>(driver_, home(), state.attempt.id,
+  auto records = std::make_shared<fetched_records>(driver_, keys_.replica, state.attempt.id,
                                                    plan.only_reads && !state.has_written, std::move(blank));
-  auto prefetch = [&](const std::string& key, bool writes) {
+  auto prefetch = [&](const std::string& key, key_need need) {
     x.budget.charge(commands::stored_read_units);
-    records->prefetch(key, writes);
+    records->prefetch(key, need);
   };
   state.collects_uses = keys_.replica.records_uses() && !plan.uses_all_keys;
   auto is_script = has_script(x.what);
   for (size_t i = 0; i < plan.keys.size(); ++i) {
     const auto& key = plan.keys[i];
-    prefetch(key, plan.writes[i] || (is_script && driver_.contended().has(key)));
+    plan.needs[i].writes |= is_script && driver_.contended().has(key);
+    prefetch(key, plan.needs[i]);
     if (keys_.replica.records_uses() && plan.uses_all_keys)
       records->reply_to(home().partition_of(key), internal::used(key));
   }
   for (const auto& key : plan.watched) {
-    prefetch(key, false);
+    prefetch(key, {false, false, true});
     records->reply_to(home().partition_of(key), internal::watch({key}));
   }
   if (auto earlier = state.earlier)
     earlier->for_each_used_key(prefetch);
+  else if (!x.budget.may_pause() && any_of(plan.keys, [this](const auto& key) { return recent_.find(key) != nullptr; }))
+    prefetch_by_dry_run(state, x, *records);
   if (records->id() != state.attempt.id) // It has ended during a pause.
     return;
   state.attempt.records = std::move(records);
   state.attempt.at = phase::fetching;
+}
+
+void home_attempts::prefetch_by_dry_run(const request_state& state, const turn& x, fetched_records& records) {
+  fetched_records touched{
+      driver_, keys_.replica, records.id(), false, {x.wall.confirmed ? x.wall.ms : 0}}; // Never sent.
+  run_pace pace;
+  draft_of(state, x, {touched, pace, driver_.contended(), [] { return false; }, {}, false, &recent_});
+  touched.for_each_used_key([&](const std::string& key, key_need need) {
+    records.prefetch(key, need);
+    for (const auto& page : recent_.take(key).pages)
+      records.prefetch_page(page);
+  });
+}
+
+std::optional<attempt_draft> home_attempts::draft_of(const request_state& state, const turn& x,
+                                                     attempt_execution::attempt_parts parts) {
+  parts.members.push_back({x.what, state.seed});
+  for (const auto& follower : state.followers)
+    parts.members.push_back({follower->what, follower->seed});
+  return attempt_execution{keys_, x.wall, x.budget, std::move(parts)}.draft(x.full, x.is_over_budget,
+                                                                            is_woken(x.waiter));
 }
 
 bool home_attempts::run(request_state& state, const turn& x) {
@@ -182,11 +207,7 @@ bool home_attempts::run(request_state& state, const turn& x) {
   if (!records->has_run() && records->refetch_expired())
     return true;
   auto wait = [&] { return suspend(*records, x.budget); };
-  attempt_execution::attempt_parts parts{*records, state.pace, wait, {{x.what, state.seed}}, state.collects_uses};
-  for (const auto& follower : state.followers)
-    parts.members.push_back({follower->what, follower->seed});
-  auto draft =
-      attempt_execution{keys_, x.wall, x.budget, std::move(parts)}.draft(x.full, x.is_over_budget, is_woken(x.waiter));
+  auto draft = draft_of(state, x, {*records, state.pace, driver_.contended(), wait, {}, state.collects_uses});
   if (x.budget.duration() > long_run)
     state.pace.on_long_run();
   if (!draft)
@@ -207,19 +228,30 @@ bool home_attempts::run(request_state& state, const turn& x) {
   return true;
 }
 
-/// The other requests of home wait behind a suspended run, and one of them may hold the lock that it needs. So the run
-/// ends after a tick or two without an answer.
+/// The other long requests of home wait behind a suspended run, and one of them may hold the lock that it needs. So the
+/// run ends after a tick or two without an answer.
 bool home_attempts::is_suspended() const {
-  return awaited_ != nullptr && awaited_->id() == running_->attempt.id && !awaited_->is_complete() &&
-         suspended_ticks_ < 2;
+  return suspended_ != nullptr && suspended_->awaited.id() == running_->attempt.id &&
+         !suspended_->awaited.is_complete() && suspended_->ticks < 2;
+}
+
+void home_attempts::on_tick() {
+  if (suspended_ != nullptr)
+    ++suspended_->ticks;
+}
+
+void home_attempts::defer(request_id id) {
+  if (const auto* state = find_value(requests_, id))
+    driver_.defer(state->attempt.id);
 }
 
 bool home_attempts::suspend(fetched_records& records, request_budget& budget) {
   if (records.id() != running_->attempt.id)
     return false;
   records.send();
-  scoped_pointer awaited{awaited_, records};
-  for (suspended_ticks_ = 0; is_suspended();)
+  suspension own{records};
+  scoped_pointer suspended{suspended_, own};
+  while (is_suspended())
     if (!budget.suspend())
       return false;
   return records.is_complete() && records.id() == running_->attempt.id;
@@ -229,9 +261,10 @@ void home_attempts::take_draft(request_state& state, attempt_draft draft, const 
   auto& attempt = state.attempt;
   if (planted(bug::waiter_registers_late) && x.waiter && draft.done.front().blocked && !draft.done.front().changed) {
     restart(state);
-    attempt.records = std::make_shared<fetched_records>(driver_, home(), attempt.id, true, record_query{});
+    attempt.records = std::make_shared<fetched_records>(driver_, keys_.replica, attempt.id, true, record_query{});
   }
-  draft.done.front().hot_key = narrow_line(state, draft);
+  report_hot_keys(state, x.what, draft);
+  attempt.remembered = attempt.records->to_remember(draft.changes);
   attempt.done = std::move(draft.done);
   attempt.refusal = attempt.done.front().refusal;
   attempt.reports = std::move(draft.reports);
@@ -269,6 +302,10 @@ void home_attempts::call_for_votes(attempt_state& attempt) {
   for (const auto& [at, generations] : attempt.records->participants()) {
     if (at == home().partition)
       continue;
+    if (attempt.changes.count(at) == 0 && (attempt.records->is_unused(at) || planted(bug::read_participant_excused))) {
+      driver_.excuse(attempt.id, at);
+      continue;
+    }
     if (attempt.done.front().changed)
       driver_.prepare(attempt.id, at, std::move(attempt.changes[at]));
     else if (!planted(bug::grants_not_confirmed))
@@ -351,12 +388,12 @@ void home_attempts::apply(request_state& state, wall_time wall) {
   for (auto& report : attempt.reports)
     keys_.reports.on_attempt(std::move(report), attempt.done.front().changed);
   apply_changes(keys_, attempt.changes[home().partition], wall);
+  recent_.add(std::move(attempt.remembered));
   for (const auto& [i, member] : attempt.blocked)
     attempt.done[i].told = member.to_reply(*attempt.records);
   for (size_t i = 1; i < attempt.done.size(); ++i) {
     const auto& follower = *state.followers[i - 1];
     assert(groups_.leader_of(follower.id) == state.id); // It has not been given up.
-    attempt.done[i].hot_key = attempt.done.front().hot_key;
     auto ticket = follower.waiter ? std::optional{follower.waiter->ticket} : std::nullopt;
     served_.push_back({follower.id, follower.from, ticket, std::move(attempt.done[i])});
     copies_.erase(follower.id);

@@ -13,7 +13,8 @@
 //   * A request takes effect only within advance(), its own or its leader's. If the scheduler gives up a member, the
 //     attempt aborts, so that request has had no effect.
 //   * A group commits all its members in their order, or none. It is never paused before its decision.
-//   * No reply that depends on a fetched record leaves before every participant has voted.
+//   * No reply leaves before every participant has voted whose records a run has used.
+//   * While a request is paused within advance(), others may advance. They end before it goes on, and never pause.
 //   * A client that blocks is registered at all partitions of its keys while they are locked, so it misses no element.
 #pragma once
 
@@ -64,7 +65,11 @@ public:
   /// @returns true if there were any.
   bool give_up_if(const std::function<bool(request_id)>& has_ended);
   void on_answer(const transaction_message& m);
-  void on_tick() { ++suspended_ticks_; }
+  void on_tick();
+  /// Moves the requests that stand behind the paused one to a line of their own. @pre is_running()
+  void on_long_run();
+  /// The request has to wait until the paused one has ended its run. Does nothing for a request without an attempt.
+  void defer(request_id id);
   /// Disbands the lines that keep waiting for a silent partition, because one key of one member may be the cause.
   void disband_stalled(lease_instant now);
   void on_committed(position committed, lease_instant now) { groups_.on_committed(committed, now); }
@@ -76,7 +81,7 @@ public:
   std::vector<request_id> take_released() { return std::exchange(released_, {}); }
   /// The attempt that the request runs in, or waits behind.
   std::optional<attempt_id> attempt_of(request_id id) const;
-  /// True within advance(). It reads only locked keys, so others may change the partition while it is paused.
+  /// True within advance(). It reads only locked keys, so other requests may run while it is paused.
   bool is_running() const { return running_ != nullptr; }
   /// True while the running request has no use for a slice.
   bool is_suspended() const;
@@ -90,6 +95,7 @@ private:
     std::vector<execution::outcome> done{};     // As in attempt_draft.
     std::map<partition_id, std::string> changes{};
     std::vector<key_change> reports{};
+    recent_records::records remembered{};
     std::map<size_t, blocked_member> blocked{};
     size_t votes_missing = 0;
     std::string error{};   // A participant has refused the changes.
@@ -121,6 +127,11 @@ private:
     std::optional<lease_instant> silent_since{};
   };
 
+  struct suspension {
+    const fetched_records& awaited;
+    unsigned ticks = 0;
+  };
+
   std::optional<execution::outcome> refusal_during_upgrade(const turn& x);
   uint64_t next_seed(request_id id);
   static attempt_groups::key_hashes hashes_of_yield(const lock_set& locks);
@@ -135,8 +146,12 @@ private:
   bool gather(request_state& state, const turn& x);
   bool run(request_state& state, const turn& x);
   void start(request_state& state, const turn& x);
+  void prefetch_by_dry_run(const request_state& state, const turn& x, fetched_records& records);
+  std::optional<attempt_draft> draft_of(const request_state& state, const turn& x,
+                                        attempt_execution::attempt_parts parts);
   bool suspend(fetched_records& records, request_budget& budget);
   void take_draft(request_state& state, attempt_draft draft, const turn& x);
+  void report_hot_keys(const request_state& state, const request& leader, attempt_draft& draft);
   uint64_t narrow_line(const request_state& state, const attempt_draft& draft);
   void register_waiters(request_state& state, const remote_waiter& leader);
   void call_for_votes(attempt_state& attempt);
@@ -149,12 +164,13 @@ private:
   std::map<request_id, request_state> requests_; // The requests that have an attempt of their own.
   std::map<request_id, std::shared_ptr<request_copy>> copies_;
   attempt_groups groups_;
+  contended_scripts scripts_;
+  recent_records recent_;
   std::vector<served_follower> served_;
   std::map<attempt_id, request_id> by_attempt_;
   std::vector<request_id> released_;
-  const request_state* running_ = nullptr;
-  const fetched_records* awaited_ = nullptr; // By the running request.
-  unsigned suspended_ticks_ = 0;
+  request_state* running_ = nullptr;
+  suspension* suspended_ = nullptr;           // Of the running request.
   std::optional<lease_instant> doubts_since_; // A member has not been seen with this release.
 };
 

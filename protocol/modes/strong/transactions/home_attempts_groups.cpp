@@ -35,11 +35,12 @@ void home_attempts::join_line(const turn& x) {
   if (auto known = copies_.find(x.id); known != copies_.end())
     known->second->from = x.from;
   auto declared = has(x.id) ? group_keys{} : group_keys::of(x.what);
-  if (declared.keys.empty())
+  auto is_hot = declared.bytes > 0 && !scripts_.empty() && scripts_.has(writing_script_of(x.what));
+  if (declared.keys.empty() && !is_hot)
     return;
   attempt_groups::candidate one{x.id, {}, declared.bytes, x.waiter ? std::optional{x.waiter->ticket} : std::nullopt};
   append_key_hashes(one.keys, declared.keys);
-  if (!x.waiter && home().has_key(hot_keys::common_home) && !home().has_key(*declared.keys.front()))
+  if (is_hot || (!x.waiter && home().has_key(hot_keys::common_home) && !home().has_key(*declared.keys.front())))
     one.keys.push_back(attempt_groups::common_key);
   std::sort(one.keys.begin(), one.keys.end());
   one.keys.erase(std::unique(one.keys.begin(), one.keys.end()), one.keys.end());
@@ -60,6 +61,19 @@ bool home_attempts::gather(request_state& state, const turn& x) {
   for (auto id : *followers)
     state.followers.push_back(copies_.at(id));
   return true;
+}
+
+void home_attempts::report_hot_keys(const request_state& state, const request& leader, attempt_draft& draft) {
+  static_assert(first_with_hot_scripts == first_with_mixed_queries);
+  auto declared = narrow_line(state, draft);
+  for (size_t i = 0; i < draft.done.size(); ++i) {
+    auto& hot_key = draft.done[i].hot_key;
+    auto is_contended = hot_key == hot_keys::undeclared;
+    if (is_contended || !scripts_.empty())
+      scripts_.on_run(writing_script_of(i == 0 ? leader : state.followers[i - 1]->what), is_contended);
+    if (!is_contended || !keys_.replica.members_know_mixed_queries())
+      hot_key = declared;
+  }
 }
 
 /// @returns the hot key.
@@ -90,6 +104,11 @@ void home_attempts::limit_group(request_id leader, size_t members) {
 void home_attempts::on_withdrawal(request_id leader, partition_id stalled) {
   if (!groups_.isolate(leader, [&](request_id id) { return names_partition(copies_.at(id)->what, stalled, home()); }))
     end_attempt(leader);
+}
+
+void home_attempts::on_long_run() {
+  if (auto id = running_->id; running_->followers.empty() && groups_.is_in_running_group(id))
+    groups_.isolate(id, [id](request_id other) { return other == id; });
 }
 
 /// A partition also counts as silent during a slow commit. Single attempts would then make all commits slow.

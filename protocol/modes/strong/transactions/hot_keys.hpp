@@ -7,11 +7,15 @@
 // Keys are *entangled* if requests write them in changing combinations, as transfers between a few accounts do. No key
 // then brings all conflicting requests together, so they take one common home.
 //
+// A coordinator does not know the keys that a script leaves undeclared. If home reports that one of them is contended,
+// the calls of that script take the common home too, until a few answers in a row lack the report.
+//
 // Invariant of the callers: a request keeps its home once it may have run, so that a retry finds its kept reply.
 #pragma once
 
 #include "base/tunable.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/modes/strong/transactions/contended_writes.hpp"
 
 #include <array>
 #include <chrono>
@@ -23,12 +27,15 @@ class hot_keys {
 public:
   using monotonic = std::chrono::nanoseconds;
   static inline const std::string common_home = "-"; ///< The partition of this key is the common home.
+  static constexpr uint64_t undeclared = 1;          ///< Reported in place of a hash. Since first_with_hot_scripts.
 
   bool empty() const { return hints_.empty(); }
   void add(uint64_t hash, monotonic now);
   /// The key whose partition is to be the request's home. Null: none of its keys is hot.
   /// @param needs_own_key rules out the common home.
   const std::string* choose(const request& x, monotonic now, bool needs_own_key = false);
+
+  contended_scripts scripts;
 
 private:
   static constexpr tunable<size_t> hints_max{256, 1, 3};

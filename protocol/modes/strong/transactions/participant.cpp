@@ -347,7 +347,7 @@ lock_wait participant::wait_of(const lock_table::owner& who, lease_instant now) 
   lock_wait found;
   for (auto id : keys_.locks.blockers_of(who)) {
     const auto& x = holders_.at(id);
-    found = {id.home, x.is_in_doubt(now) ? id.home : x.silent};
+    found = {id.home, x.is_in_doubt(now) ? id.home : x.silent, found.is_paused || (pause_ && pause_->attempt == id)};
     if (found.silent)
       break;
   }

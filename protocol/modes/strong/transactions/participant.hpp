@@ -22,6 +22,7 @@ namespace crema::protocol::strong {
 struct lock_wait {
   std::optional<partition_id> holder_home; ///< The home of an attempt that holds the lock.
   std::optional<partition_id> silent;      ///< As in transaction_message.
+  bool is_paused = false;                  ///< The holder is the long request of this partition.
 };
 
 struct lock_counts {
@@ -29,10 +30,10 @@ struct lock_counts {
   uint64_t in_doubt = 0; ///< Prepared attempts whose home is silent.
 };
 
-/// A request that runs in slices, and so keeps the other requests of its partition waiting.
+/// A request that runs in slices. Unless it crosses partitions, it keeps all other requests of its partition waiting.
 struct long_request {
   lease_instant began;
-  std::optional<attempt_id> attempt{}; ///< Set if it crosses partitions. Otherwise no lock is granted meanwhile.
+  std::optional<attempt_id> attempt{}; ///< Set if it crosses partitions.
 };
 
 class participant {

@@ -30,7 +30,7 @@ uint64_t read_records(stored_keys& stored, const record_query& query, record_ans
   while (told.keys.size() < query.keys.size() && units < answer_units_max()) {
     auto& x = told.keys.emplace_back(stored.read(query.keys[told.keys.size()]));
     units += units_of_record(x ? x->value.size() : 0);
-    if (x && !x->is_head() && query.omits_strings)
+    if (x && !x->is_head() && query.whole_keys && told.keys.size() > *query.whole_keys)
       x->omitted_bytes = std::exchange(x->value, {}).size();
   }
   while (told.pages.size() < query.pages.size() && units < answer_units_max())

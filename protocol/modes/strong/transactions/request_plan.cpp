@@ -22,12 +22,25 @@ void for_each_declared_key(const arguments& args, const Visit& visit) {
   }
 }
 
-bool ignores_string_values(const commands::command_spec& x) {
-  using namespace commands::flag;
-  return x.has(metadata_only | removes | puts_pairs) && (x.keys.runs[0].use & commands::key_use::variable) == 0;
+} // namespace
+
+uint64_t writing_script_of(const request& x) {
+  const std::hash<std::string> hash;
+  for (const auto& args : x.commands)
+    if (auto script = args.size() > 1 ? script_call_of(args.front()) : std::nullopt; script && !script->read_only)
+      return (hash(args[1]) + hash(script->function)) | 1;
+  return 0;
 }
 
-} // namespace
+bool needs_values(const arguments& args) {
+  using namespace commands;
+  const auto* command = data_commands().find_for(args);
+  if (command == nullptr || !command->accepts(args.size()) ||
+      !(command->run.as_put != nullptr || command->has(flag::metadata_only | flag::removes | flag::puts_pairs)))
+    return true;
+  auto use = command->keys.runs[0].use;
+  return (use & key_use::variable) != 0 && (actual_use(use, {args.begin(), args.end()}) & key_use::read_write) != 0;
+}
 
 std::vector<const std::string*> declared_keys_of(const arguments& args) {
   std::vector<const std::string*> keys;
@@ -101,17 +114,15 @@ group_keys group_keys::of(const request& x) {
 void request_plan::add(const request& x, work_meter& meter) {
   uses_all_keys = uses_all_keys && !x.no_touch;
   for (const auto& args : x.commands) {
-    for_each_declared_key(args, [&](const std::string& key, bool is_written) {
+    for_each_declared_key(args, [&, needs_value = needs_values(args)](const std::string& key, bool writes) {
       meter.charge(commands::stored_read_units + key.size());
       keys.push_back(key);
-      writes.push_back(is_written);
+      needs.push_back({writes, needs_value, true});
     });
     const auto* command = commands::data_commands().find_for(args);
     auto script = command == nullptr ? script_call_of(args.front()) : std::nullopt;
     if (command != nullptr ? command->may_write() : script && !script->read_only)
       only_reads = false;
-    if (command == nullptr || !ignores_string_values(*command))
-      omits_strings = false;
     if (script || (command != nullptr && command->has(commands::flag::no_touch)))
       uses_all_keys = false;
   }

@@ -23,16 +23,28 @@ struct group_keys {
   static group_keys of(const request& x);
 
   std::vector<const std::string*> keys{}; ///< The request may write these. They point into it.
-  size_t bytes = 0;                       ///< The size of the request, and an allowance for each of its locks.
+  size_t bytes = 0;                       ///< The size of the request and its locks. 0: it has to run alone.
+};
+
+/// Identifies the first script of the request that may write. 0: there is none.
+uint64_t writing_script_of(const request& x);
+
+/// False if the command needs at most the type, length and expiry of the strings that it reads.
+bool needs_values(const arguments& args);
+
+/// How an attempt fetches a key.
+struct key_need {
+  bool writes = false; ///< The lock is exclusive. Scripts and blocking commands may only read their keys.
+  bool needs_value = false;
+  bool is_declared = false;
 };
 
 struct request_plan {
   void add(const request& x, work_meter& meter);
 
   std::vector<std::string> keys{}, watched{};
-  std::vector<bool> writes{}; ///< For each of `keys`. False for scripts and blocking commands, which may only read.
+  std::vector<key_need> needs{}; ///< For each of `keys`.
   bool only_reads = true;
-  bool omits_strings = true; ///< No command looks at the value of a string.
   bool uses_all_keys = true; ///< Each of `keys` counts as used for eviction, and no other key does.
 };
 

@@ -231,6 +231,52 @@ TEST_F(HomeAttempts, OverwrittenAndDeletedValuesAreNotFetched) {
   EXPECT_LT(sent_bytes, 2000U);
 }
 
+TEST_F(HomeAttempts, OnlyTheValuesThatACommandNeedsAreFetched) {
+  ask({"set", c, std::string(20'000, 'x'), "px", "5000"}, 2);
+  ask({"set", c + "n", "7"}, 2);
+  rounds = sent_bytes = 0;
+  auto told = run(multi({{"exists", c},
+                         {"incr", c + "n"},
+                         {"pttl", c},
+                         {"eval", "return redis.call('incr', KEYS[1])", "1", b},
+                         {"type", c},
+                         {"set", c, "small", "xx", "keepttl"}}));
+  EXPECT_EQ(words(told), "1 8 5000 1 string OK");
+  EXPECT_LT(sent_bytes, 1000U);
+  EXPECT_LE(rounds, 6U);
+}
+
+TEST_F(HomeAttempts, AnOmittedValueIsFetchedForACommandThatDoesNotDeclareItsKey) {
+  ask({"rpush", b, c}, 1);
+  for (const auto& reader : {arguments{"eval", "return redis.call('get', ARGV[1])", "0", c},
+                             arguments{"sort", b, "by", "nosort", "get", "*"}, arguments{"set", c, "x", "get"}}) {
+    ask({"set", c, "value"}, 2);
+    EXPECT_EQ(words(run(multi({{"strlen", c}, {"del", d}, reader}))), "5 0 value");
+  }
+}
+
+TEST_F(HomeAttempts, ManyValuesInOnePartitionLeaveAnotherOmitted) {
+  arguments mget{"mget"};
+  for (int i = 0; i < 300; ++i)
+    ask({"set", mget.emplace_back(c + std::to_string(i)), "v"}, 2);
+  ask({"set", c, std::string(20'000, 'x')}, 2);
+  sent_bytes = 0;
+  auto told = run(multi({{"exists", c}, mget, {"incr", b}}));
+  EXPECT_EQ(told.items.at(1).items, std::vector(300, reply::bulk("v")));
+  EXPECT_LT(sent_bytes, 10'000U);
+}
+
+TEST_F(HomeAttempts, AnOlderMemberGetsNoMixedQuery) {
+  formats[stored_format::amendments].support = commands::collection_support::refused;
+  holds = [](const transaction_message& m) {
+    if (auto query = m.what == step::lock ? decode_record_query(m.data.get()) : std::nullopt) {
+      EXPECT_EQ(query->whole_keys, m.participant == 1 ? std::optional<uint8_t>{0} : std::nullopt);
+    }
+    return false;
+  };
+  EXPECT_EQ(words(run(multi({{"exists", b, c}, {"incr", c + "n"}}))), "0 1");
+}
+
 TEST_F(HomeAttempts, WhatAnAttemptFindsExpiredStaysExpiredUnderASlowerClock) {
   run(multi({{"set", b, "1", "px", "50"}, {"hset", c, "f", "1", "g", "2"}, {"hpexpire", c, "50", "fields", "1", "f"}}));
   parts[0].now_ms += 100;

@@ -55,9 +55,11 @@ public:
   std::array<lone_primary, partitions> parts;
   commands::keyspace_options options{commands::collection_support::enabled};
   by_format<format_state> formats{};
-  std::map<uint64_t, reply> replies; ///< A refusal is a status.
+  std::map<uint64_t, reply> replies;  ///< A refusal is a status.
+  std::map<uint64_t, uint64_t> hints; ///< The hot key of each answer.
   std::function<bool(const transaction_message&)> holds;
-  std::optional<partition_id> busy; ///< It neither runs requests nor grants locks.
+  std::function<void()> on_suspension; ///< Called once, when the next run is suspended.
+  std::optional<partition_id> busy;    ///< It neither runs requests nor grants locks.
   uint64_t rounds = 0, work = 0, sent_bytes = 0;
 
 private:
@@ -66,6 +68,8 @@ private:
   public:
     round_budget(sharded_bucket& bucket, partition_id home) : bucket_(bucket), home_(home) {}
     bool suspend() override {
+      if (auto call = std::exchange(bucket_.on_suspension, nullptr))
+        call();
       idle_ = bucket_.round(false) ? 0 : idle_ + 1;
       if (idle_ > 2)
         bucket_.primary_of(home_).home().on_tick();
@@ -93,8 +97,10 @@ private:
     for (partition_id at = 0; at < partitions; ++at) {
       while (work_at(at, runs_requests))
         is_active = true;
-      for (const auto& x : parts.at(at).commit())
+      for (const auto& x : parts.at(at).commit()) {
         replies[x.to.request] = x.refused ? reply::status(x.reply) : decode_reply(x.reply).value();
+        hints[x.to.request] = x.hot_key;
+      }
       for (auto& m : primary_of(at).take_transactions(parts[0].now))
         in_flight_.push_back(std::move(m));
     }
