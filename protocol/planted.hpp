@@ -226,6 +226,13 @@ namespace crema::protocol {
   BUG(round_ignores_removal) \
   BUG(removals_forgotten) \
   BUG(round_keeps_answers) \
+  BUG(step_overtakes) \
+  BUG(transaction_overtaken) \
+  BUG(lined_transaction_divided) \
+  BUG(unknown_batch_resent) \
+  BUG(round_settles_later_reads) \
+  BUG(oldest_version_read) \
+  BUG(version_outlives_decision) \
   BUG(reads_pass_fence) \
   BUG(fence_ignores_permits) \
   BUG(timer_lifts_fence) \

@@ -107,7 +107,8 @@ std::optional<stamped_reply> partition::round_read(const request& x, std::option
   if (!read_only(x))
     return std::nullopt;
   if (primary_ && (planted(bug::round_without_lease) ? primary_->serves() : primary_->may_begin(now)))
-    return read_stamped(parts_, x, primary_->leader().committed(), parts_.expiry_time(wall), 1, budget);
+    return read_stamped(parts_, x, primary_->leader().committed(), parts_.expiry_time(wall), 1, budget,
+                        primary_->versions());
   if (!primary_ && permit && (copy().is_readable_at(*permit) || planted(bug::round_reads_partial_copy)))
     return read_stamped(parts_, x, *permit, wall, wall_time::clocks_apart_ms, budget);
   return std::nullopt;

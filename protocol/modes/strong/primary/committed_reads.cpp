@@ -13,10 +13,11 @@ namespace {
 /// Keys as they were after the last committed entry, as long as nobody asks for one that has changed since.
 class committed_keys final : public stored_keys {
 public:
-  committed_keys(replica_parts& replica, position committed, wall_time wall, uint64_t margin_ms, request_budget& budget)
+  committed_keys(replica_parts& replica, position committed, wall_time wall, uint64_t margin_ms, request_budget& budget,
+                 committed_versions* versions)
       : settings_(replica.settings), store_(replica.store), prepared_(replica.copy.transactions()), budget_(budget),
-        removals_(replica.copy.removals()), committed_(committed), newest_(replica.copy.last_purge()), wall_(wall),
-        margin_ms_(margin_ms) {}
+        removals_(replica.copy.removals()), versions_(versions), committed_(committed),
+        newest_(replica.copy.last_purge()), wall_(wall), margin_ms_(margin_ms) {}
 
   std::optional<entry> read(const std::string& key) override {
     if (!settings_.is_whole_bucket() && !settings_.has_key(key)) {
@@ -27,17 +28,23 @@ public:
     budget_.before_checked_read();
     auto object = store_.read(key);
     auto x = decode_lww(object);
+    auto changed = x ? position{x->id.replica, x->id.counter} : removals_.last_of(key);
+    if (const auto* older = committed_ < changed && versions_ != nullptr ? versions_->find(key, committed_) : nullptr) {
+      object = older->object;
+      x = decode_lww(object);
+      changed = older->at;
+    }
     if (!x || type_of(*x) == commands::value_type::hash)
       deadlines_.passed = wall_.ms + margin_ms_ - 1;
     if (!x) {
       if (!planted(bug::round_ignores_removal))
-        note(removals_.last_of(key));
+        note(changed);
       return std::nullopt;
     }
     auto changes_at = planted(bug::backup_ignores_field_deadlines) ? x->expires_at : deadlines_of(*x).changes_at;
     sure_ = sure_ && !is_near(changes_at);
     deadlines_.merge({0, changes_at});
-    note({x->id.replica, x->id.counter});
+    note(changed);
     return entry_of(*x);
   }
 
@@ -88,6 +95,7 @@ private:
   const transaction_records& prepared_;
   request_budget& budget_;
   const recent_removals& removals_;
+  committed_versions* versions_;
   position committed_, newest_;
   wall_time wall_;
   uint64_t margin_ms_;
@@ -98,17 +106,17 @@ private:
 } // namespace
 
 std::optional<reply> read_at(replica_parts& replica, const request& x, position committed, wall_time wall,
-                             request_budget& budget) {
-  auto found = read_stamped(replica, x, committed, wall, wall_time::clocks_apart_ms, budget);
+                             request_budget& budget, committed_versions* versions) {
+  auto found = read_stamped(replica, x, committed, wall, wall_time::clocks_apart_ms, budget, versions);
   return found ? std::optional{std::move(found->told)} : std::nullopt;
 }
 
 std::optional<stamped_reply> read_stamped(replica_parts& replica, const request& x, position committed, wall_time wall,
-                                          uint64_t margin_ms, request_budget& budget) {
+                                          uint64_t margin_ms, request_budget& budget, committed_versions* versions) {
   if (replica.copy.has_flush_mark() || committed < replica.copy.last_purge())
     return std::nullopt;
   read_ahead ahead{budget, replica.settings, wall, {&x.commands}};
-  committed_keys stored{replica, committed, wall, margin_ms, budget};
+  committed_keys stored{replica, committed, wall, margin_ms, budget, versions};
   request_uses uses{replica, x, wall.ms};
   auto options = replica.next_options();
   options.uses = &uses;

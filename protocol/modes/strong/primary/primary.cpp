@@ -205,7 +205,7 @@ void primary::release_writers(lease_instant now) {
 std::optional<reply> primary::read_committed(const request& x, wall_time wall, lease_instant now,
                                              request_budget& budget) {
   auto may_read = planted(bug::reads_pass_fence) ? may_begin_unless_held(now) : may_begin(now);
-  return may_read && read_only(x) && !is_retired() ? read_at(replica_, x, leader_.committed(), wall, budget)
+  return may_read && read_only(x) && !is_retired() ? read_at(replica_, x, leader_.committed(), wall, budget, versions())
                                                    : std::nullopt;
 }
 
@@ -283,6 +283,7 @@ bool primary::seal_entry(copy_source* copy) {
   assert(sealed->at.term == leader_.term());
   if (copy != nullptr)
     copy->on_entry(*sealed, keys_.open.pages());
+  versions_.on_entry(*sealed, replica_, leader_.committed());
   replica_.copy.append(*sealed);
   sealed_ = std::move(sealed);
   return true;
@@ -346,6 +347,7 @@ void primary::on_time(lease_instant now, const log_leader::send_fn& send) {
   if (is_retired() && serves())
     free_retired_keys(now);
   keys_.views.on_time(now);
+  versions_.on_time(now);
   participant_.on_time(now);
   home_.on_tick();
   home_.disband_stalled(now);

@@ -10,6 +10,7 @@
 #include "protocol/modes/strong/eviction/evictor.hpp"
 #include "protocol/modes/strong/log/log_retention.hpp"
 #include "protocol/modes/strong/primary/execution.hpp"
+#include "protocol/modes/strong/reads/committed_versions.hpp"
 #include "protocol/modes/strong/sharding/copy_source.hpp"
 #include "protocol/modes/strong/sharding/copy_target.hpp"
 #include "protocol/modes/strong/transactions/home_attempts.hpp"
@@ -68,6 +69,8 @@ public:
   uint64_t writes() const { return writes_count_; }
   /// The reply to a read that need not wait for a disk, a backup or a lease. Nothing: the request has to be run.
   std::optional<reply> read_committed(const request& x, wall_time wall, lease_instant now, request_budget& budget);
+  /// Null in a bucket with one partition, where all reads of a pipeline wait for the same commit.
+  committed_versions* versions() { return replica_.settings.is_whole_bucket() ? nullptr : &versions_; }
   /// See kept_replies::settle.
   void settle(uint64_t client, uint64_t below) { retention_.settle(client, below); }
 
@@ -184,6 +187,7 @@ private:
   commit_driver driver_{keys_, participant_, outbox_};
   home_attempts home_{keys_, driver_};
   copy_target copies_{replica_, leader_, keys_.open};
+  committed_versions versions_;
   std::set<request_id> held_moves_;
   std::optional<lease_instant> retired_since_;
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
