@@ -116,11 +116,12 @@ void add_key_commands(data_table& table) {
      "Delete keys", tip::sum_by_key},
   });
   table.add("connection", "connection", {
-    {"echo", 2, any_time | fast, {}, echo, "1.0.0", "Echo the argument"},
-    {"ping", -1, fast | while_subscribed, {}, ping, "1.0.0", "Ping the server", tip::on_all_shards},
+    {"echo", 2, any_time | fast | deferrable, {}, echo, "1.0.0", "Echo the argument"},
+    {"ping", -1, fast | while_subscribed | deferrable, {}, ping, "1.0.0", "Ping the server", tip::on_all_shards},
   });
   table.add("server", "", {
-    {"time", 1, any_time | fast | at_exec, {}, current_time, "2.6.0", "Get the time of the node", tip::varies},
+    {"time", 1, any_time | fast | at_exec | deferrable, {}, current_time, "2.6.0", "Get the time of the node",
+     tip::varies},
   });
   // clang-format on
 }

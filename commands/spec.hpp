@@ -65,6 +65,10 @@ enum : uint64_t {
   at_exec = 1ULL << 32,       ///< After MULTI it is queued at the client's node, and runs there after the commit.
   queues_itself = 1ULL << 33, ///< After MULTI the handler runs, and queues the command.
   runs_script = 1ULL << 34,
+  /// Changes no state of the connection. Behind commands that are lined up for primaries, it runs when they have been
+  /// answered, and later ones may join their batch meanwhile.
+  deferrable = 1ULL << 35,
+  sets_up_next = 1ULL << 36, ///< Affects only later commands, so it need not wait for any that are lined up.
   /// Takes elements from a collection and returns them, so it waits for its outcome however long that takes.
   pops = 1ULL << 37,
 

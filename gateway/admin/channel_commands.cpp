@@ -63,7 +63,7 @@ void run_pubsub(call& c) { write_reply(c.reply, c.env.channels.describe(c.args))
 
 void add_channel_commands(command_table& table) {
   using namespace commands::row_terms;
-  constexpr auto publishes = pubsub | any_time | fast | barrier | ends_work | first_is_channel | at_exec;
+  constexpr auto publishes = pubsub | any_time | fast | barrier | deferrable | ends_work | first_is_channel | at_exec;
   constexpr auto subscribes = pubsub | noscript | any_time | while_subscribed | at_exec;
   constexpr auto inspects = pubsub | any_time | at_exec | for_operators;
   // clang-format off

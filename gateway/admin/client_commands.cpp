@@ -265,7 +265,7 @@ void add_client_commands(command_table& table) {
      "Keep this client's commands, except TOUCH, from counting as uses of keys"},
     {"client|pause", -3, admin | noscript | any_time | at_exec | for_operators | barrier, {}, client_begin_pause,
      "3.0.0", "Hold back the commands of clients at all nodes: milliseconds [WRITE|ALL]"},
-    {"client|reply", 3, noscript | any_time | for_operators, {}, client_reply_mode, "3.2.0",
+    {"client|reply", 3, noscript | any_time | for_operators | sets_up_next, {}, client_reply_mode, "3.2.0",
      "Turn replies ON or OFF, or SKIP the next one"},
     {"client|setinfo", 4, noscript | any_time | at_exec | for_operators, {}, client_setinfo, "7.2.0",
      "Set the LIB-NAME or LIB-VER of the connection", tip::on_all_nodes},

@@ -232,7 +232,7 @@ void add_cluster_commands(command_table& table) {
   });
   constexpr auto accept = if_enabled<run_without_effect>;
   table.add("cluster", "connection", fast | at_exec, {
-    {"asking", 1, 0, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
+    {"asking", 1, sets_up_next, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
     {"readonly", 1, any_time, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
     {"readwrite", 1, any_time, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
   });

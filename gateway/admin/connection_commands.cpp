@@ -175,7 +175,8 @@ void add_connection_commands(command_table& table) {
      run_quit, "1.0.0", "Close the connection"},
     {"reset", 1, noscript | any_time | fast | no_auth | allow_busy | controls_transaction | while_subscribed, {},
      run_reset, "6.2.0", "Reset the connection"},
-    {"select", 2, any_time | fast | queues_itself, {}, run_select, "1.0.0", "Choose a bucket by name or db"},
+    {"select", 2, any_time | fast | queues_itself | sets_up_next, {}, run_select, "1.0.0",
+     "Choose a bucket by name or db"},
   });
   // clang-format on
 }

@@ -209,7 +209,7 @@ void add_tracking_commands(command_table& table) {
   constexpr auto usual = noscript | any_time | at_exec | for_operators;
   // clang-format off
   table.add("connection", "connection", {
-    {"client|caching", 3, usual | queues_itself, {}, client_caching, "6.0.0",
+    {"client|caching", 3, usual | queues_itself | sets_up_next, {}, client_caching, "6.0.0",
      "Track the keys of the next command (YES, with OPTIN) or not (NO, with OPTOUT)"},
     {"client|getredir", 2, usual, {}, client_getredir, "6.0.0",
      "Return the ID of the client that gets the invalidations; 0: this one; -1: tracking is off"},

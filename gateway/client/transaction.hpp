@@ -29,13 +29,20 @@ struct transaction {
   std::string first_key; ///< Says which primary.
   bool crosses = false;  ///< Its keys are in several partitions.
   std::vector<protocol::strong::watched_key> watched;
-  size_t bytes = 0; ///< Of all that is queued and watched.
+  size_t bytes = 0;        ///< Of all that is queued and watched.
+  bool runs_alone = false; ///< A command is a barrier, or an own command that is not deferrable.
 
   // EXEC checks the commands again if the user's rights have changed since they were queued.
   bool rights_have_changed = false;
   std::string sent;        ///< The commands as the client sent them.
   bool has_unkept = false; ///< `sent` lacks a command that is large, or a script, which carries the former rights.
 
+  /// True if EXEC may share a request with its neighbours in the pipeline. A large one gains nothing by that, and the
+  /// pipeline does not count its size. A watched key would fail the whole request.
+  bool lines_up() const {
+    constexpr size_t lined_bytes_max = size_t{64} << 10;
+    return !runs_alone && !commands.empty() && watched.empty() && bytes <= lined_bytes_max;
+  }
   void clear() { *this = {}; }
 };
 

@@ -98,13 +98,15 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
     return pipeline_.wait_for_all();
   size_t keys = 0;
   spec.for_each_key(args, [&keys](size_t, unsigned) { ++keys; });
-  if (spec.has(flag::barrier) || args.size() > arguments_locked_max || (spec.has(flag::runs_script) && keys == 0))
+  if (keeps_order_in_line(spec, args, keys))
+    return false;
+  if (requests_.is_fenced() || spec.has(flag::barrier) || args.size() > arguments_locked_max ||
+      (spec.has(flag::runs_script) && keys == 0))
     return pipeline_.wait_for_all();
   auto order = via.order_of(spec, client_.multi.open, !explained_args_.empty());
-  if (order == route::order::lined_up || (order == route::order::by_key && keys == 0))
+  if (order == route::order::by_key && keys == 0)
     return false;
-  auto needs_all =
-      order == route::order::after_all || (order == route::order::chained && (keys != 1 || !requests_.may_chain()));
+  auto needs_all = order == route::order::chained ? keys != 1 || !requests_.may_chain() : order != route::order::by_key;
   // A command must not overtake those that are lined up for another bucket either.
   if (needs_all || args.size() > arguments_compared_max || (!client_.multi.open && !requests_.line().empty()))
     return pipeline_.wait_for_all();
@@ -113,6 +115,21 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
     waits = waits || pipeline_.wait_for_key(client_.hash_of(args[i]), spec.may_write());
   });
   return waits;
+}
+
+/// True if the command may start at once, because it has no effect yet or the line keeps its order. The line sees only
+/// the keys of other commands, so a command that has to follow all of them needs them to be in the line.
+bool dispatcher::keeps_order_in_line(const command& spec, const argument_views& args, size_t keys) const {
+  const auto& via = client_.via();
+  if (client_.multi.open && !spec.has(flag::controls_transaction))
+    return via.is_atomic();
+  if (spec.has(flag::sets_up_next))
+    return true;
+  if (spec.has(flag::deferrable) || (spec.has(flag::ends_transaction) && via.is_atomic() && client_.multi.lines_up()))
+    return requests_.has_only_lined_up();
+  return !spec.has(flag::barrier) && args.size() <= arguments_locked_max &&
+         via.order_of(spec, client_.multi.open, !explained_args_.empty()) == route::order::lined_up &&
+         (keys > 0 || requests_.has_only_lined_up());
 }
 
 /// Redis refuses nearly every command while a script is busy. A strong bucket refuses the commands that would
@@ -167,7 +184,7 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
   auto& env = client_.env;
   const auto& spec = *current_;
   auto& buffer = pipeline_.begin_reply();
-  auto start = buffer.size();
+  auto begins_at = buffer.size();
   // A command without keys may take long here (INFO, CLIENT LIST). For all others the time of the thread is enough.
   auto is_timed = !spec.takes_keys() && !spec.has(flag::fast);
   call c{client_,
@@ -185,20 +202,29 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
   if (!admitted && !answer_http(args, c.reply))
     c.reply.error(admitted.error().text);
   else if (admitted)
-    client_.multi.open && !spec.has(flag::controls_transaction) ? queue_for_exec(c) : execute(c);
+    start(c);
   if (client_.tracking.on)
     track_command(c);
   if (c.asked)
     return;
-  auto reply = std::string_view(buffer).substr(start);
+  auto reply = std::string_view(buffer).substr(begins_at);
   auto failed = !reply.empty() && reply.front() == '-';
   if (failed)
     note_rejected(client_, &spec, admitted.has_value());
   count_answered(c, reply, is_timed ? env.steady_us() - c.began_us : 0,
                  admitted && (!failed || client_.via().serves(spec)));
   if (client_.replies != reply_mode::on && !c.pushes)
-    buffer.resize(start);
+    buffer.resize(begins_at);
   pipeline_.end_reply();
+}
+
+void dispatcher::start(call& c) {
+  if (client_.multi.open && !c.spec.has(flag::controls_transaction))
+    queue_for_exec(c);
+  else if (c.spec.has(flag::deferrable) && !pipeline_.empty() && requests_.has_only_lined_up())
+    requests_.defer(c);
+  else
+    execute(c);
 }
 
 result<void> dispatcher::admit(call& c) {

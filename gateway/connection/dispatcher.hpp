@@ -36,11 +36,13 @@ private:
   bool doubts_users() const { return client_.env.doubts_users(client_.stats.now_us); }
   bool shed();
   bool must_wait(const command& spec, const argument_views& args);
+  bool keeps_order_in_line(const command& spec, const argument_views& args, size_t keys) const;
   std::string_view busy_text_for(const command& spec) const;
   bool is_sent_away(const argument_views& args);
   void run(const argument_views& args, std::string_view text);
   void run_unknown(const argument_views& args);
   result<void> admit(call& c);
+  void start(call& c);
   bool answer_http(const argument_views& args, writer& out);
   void write_errors(std::string_view error, size_t times);
 

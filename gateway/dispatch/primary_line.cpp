@@ -1,99 +1,55 @@
 #include "gateway/dispatch/primary_line.hpp"
 
 #include "gateway/dispatch/requester.hpp"
-#include "protocol/modes/strong/request.hpp"
-#include "protocol/ring/slot.hpp"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace crema::gateway::resp {
 
-namespace {
-
-constexpr size_t batch_bytes_max = size_t{512} << 10;
-
-} // namespace
-
-void primary_line::send_ready(requester& requests) {
-  auto& sent = requests.in_flight();
-  auto may_leave = [&sent](const batched_command& x) {
-    return x.within != batched_command::scope::slot ? !sent.has_locks() : !sent.conflicts(sent.at(x.sequence));
-  };
-  auto first = waiting_.begin();
-  while (first != waiting_.end() && may_leave(*first)) {
-    auto bytes = first->bytes();
-    auto joins = [&](const batched_command& x) {
-      auto has_one_slot = x.within == batched_command::scope::slot || x.within == batched_command::scope::ordered_slot;
-      return x.batch_size_max == first->batch_size_max && x.bucket == first->bucket &&
-             (!has_one_slot || protocol::slot_of(x.key) == protocol::slot_of(first->key)) && may_leave(x) &&
-             (bytes += x.bytes()) <= batch_bytes_max;
-    };
-    auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, first->batch_size_max), joins);
-    send(first, end, requests);
-    first = end;
-  }
-  waiting_.erase(waiting_.begin(), first);
+bool primary_line::take_batch_reply(uint64_t sequence, const client_reply& reply) {
+  client_reply share;
+  share.explained = reply.explained;
+  share.hot_key = reply.hot_key;
+  share_ = &share;
+  auto encoded = reply.values.empty() ? std::string_view{} : reply.values.front().value;
+  auto is_batch = reply.status == errc::ok ? line_.take_reply(sequence, encoded, *this)
+                                           : line_.take_reply(sequence, unexpected{reply.to_failure()}, *this);
+  share_ = nullptr;
+  return is_batch;
 }
 
-void primary_line::send(batch::iterator first, batch::iterator end, requester& requests) {
-  auto sequence = first->sequence;
+void primary_line::set_in_flight(uint64_t sequence, bool is_in_flight) {
+  if (auto& sent = requests_.in_flight(); !requests_.abandoned())
+    is_in_flight ? sent.lock(sent.at(sequence)) : sent.unlock(sent.at(sequence));
+}
+
+bool primary_line::has_any_in_flight() const { return requests_.in_flight().has_locks(); }
+
+bool primary_line::conflicts(uint64_t sequence) const {
+  return requests_.in_flight().conflicts(requests_.in_flight().at(sequence));
+}
+
+void primary_line::send(protocol::strong::line_request&& x) {
   client_request request;
   request.what = client_request::kind::run;
-  request.bucket = first->bucket;
-  request.pipelined = static_cast<uint16_t>(end - first);
-  request.read_only = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
-  request.needs_outcome = std::any_of(first, end, [](const batched_command& x) { return x.pops; });
-  request.crosses = first->crosses || std::any_of(first + 1, end, [first](const batched_command& x) {
-                      return x.crosses || (x.within == batched_command::scope::bucket &&
-                                           protocol::slot_of(x.key) != protocol::slot_of(first->key));
-                    });
-  for (auto x = first; x != end; ++x) {
-    requests.in_flight().lock(requests.in_flight().at(x->sequence));
-    if (x->script)
-      request.scripts.push_back(x->script);
-  }
-  if (end - first == 1) {
-    request.key = std::move(first->key);
-    request.value = std::move(first->request);
-  } else {
-    auto& all = in_flight_[sequence] = {std::make_move_iterator(first), std::make_move_iterator(end)};
-    std::vector<std::string_view> encoded(all.size());
-    std::transform(all.begin(), all.end(), encoded.begin(), [](const auto& x) { return std::string_view{x.request}; });
-    request.key = all.front().key;
-    request.value = protocol::strong::encode_together(encoded);
-  }
-  requests.send({sequence, 0}, std::move(request), false);
+  request.bucket = x.bucket;
+  request.key = std::move(x.key);
+  request.value = std::move(x.value);
+  request.pipelined = x.pipelined;
+  request.read_only = x.read_only;
+  request.needs_outcome = x.needs_outcome;
+  request.crosses = x.crosses;
+  request.scripts = std::move(x.scripts);
+  requests_.send({x.sequence, 0}, std::move(request), false);
 }
 
-bool primary_line::take_batch_reply(uint64_t sequence, client_reply& reply, requester& requests) {
-  auto found = in_flight_.extract(sequence);
-  if (!found)
-    return false;
-  auto& all = found.mapped();
-  auto encoded = reply.values.empty() ? std::string{} : std::move(reply.values.front().value);
-  auto answers = protocol::strong::items_of_array(encoded);
-  if (reply.status == errc::ok && answers.size() != all.size()) {
-    if (requests.abandoned())
-      return true;
-    // The primary changed nothing, because of one command or of the size or duration of all. Each is sent alone now.
-    // Commits across partitions are dear, so such a batch is first tried in quarters.
-    auto quarter = static_cast<std::ptrdiff_t>(all.size() + 3) / 4;
-    for (auto& x : all) {
-      x.batch_size_max = x.within == batched_command::scope::bucket ? quarter : 1;
-      requests.in_flight().unlock(requests.in_flight().at(x.sequence));
-    }
-    waiting_.insert(waiting_.begin(), std::make_move_iterator(all.begin()), std::make_move_iterator(all.end()));
-    return true;
-  }
-  for (size_t i = 0; i < all.size(); ++i) {
-    reply.values.resize(reply.status == errc::ok ? 1 : 0);
-    if (reply.status == errc::ok)
-      reply.values.front().value = answers[i];
-    requests.complete({all[i].sequence, 0}, reply);
-  }
-  return true;
+void primary_line::answer(uint64_t sequence, const result<std::string_view>& told) {
+  share_->values.resize(told ? 1 : 0);
+  if (told)
+    share_->values.front().value = *told;
+  else
+    share_->set_failure(told.error());
+  requests_.complete({sequence, 0}, *share_);
 }
 
 } // namespace crema::gateway::resp

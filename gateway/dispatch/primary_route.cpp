@@ -88,10 +88,10 @@ void note_other_writes(call& c, const declared_keys& keys) {
     c.spec.for_each_key(c.args, [&c](size_t i, unsigned /*use*/) { note_write(c, c.args[i], false); });
 }
 
-batched_command::scope batch_scope_of(const protocol::bucket& bucket) {
+lined_command::scope batch_scope_of(const protocol::bucket& bucket) {
   if (bucket.in_one_partition)
-    return batched_command::scope::partition;
-  return bucket.ordered_pipelines ? batched_command::scope::bucket : batched_command::scope::slot;
+    return lined_command::scope::partition;
+  return bucket.ordered_pipelines ? lined_command::scope::bucket : lined_command::scope::slot;
 }
 
 /// Any script that may write can take a job, so it counts as a pop. @param name as the primary gets it.
@@ -311,6 +311,7 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
     if (pops)
       multi.pops.push_back(multi.commands.size());
     multi.follower_read = multi.follower_read && follower_read;
+    multi.runs_alone = multi.runs_alone || c.spec.has(flag::barrier);
     is_encoded ? multi.commands.add_encoded(ahead->take(args)) : multi.commands.add(args);
     c.reply.simple("QUEUED");
     return {};
@@ -329,9 +330,10 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
     request.crosses = keys.crosses;
     c.requests.ask(c, std::move(request), std::move(complete));
   } else {
-    c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::string{key},
-                           std::move(encoded), follower_read, batch_scope_of(bucket), pops, keys.crosses,
-                           std::move(script)});
+    c.requests.line_up(c,
+                       {bucket.id, std::string{key}, place_of(c, key).partition, std::move(encoded), follower_read,
+                        batch_scope_of(bucket), pops, keys.crosses, std::move(script)},
+                       std::move(complete));
   }
   if (pops)
     expect_pop(c, key);
@@ -340,12 +342,27 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
 
 void send_transaction(call& c, transaction& multi, completion_fn complete) {
   auto pops = multi.pops.empty() ? std::nullopt : std::optional{pops_of(c, multi)};
+  auto queued = multi.lines_up() ? multi.commands.size() : 0;
   auto request = primary_request(c.client.bucket(), multi.first_key, multi.commands.take_request(multi.watched),
                                  multi.follower_read && multi.watched.empty());
   note_write(c, request.key, request.read_only);
   request.needs_outcome = !multi.pops.empty();
   request.crosses = multi.crosses;
-  c.requests.ask(c, std::move(request), std::move(complete));
+  if (queued > 0)
+    c.requests.line_up(c,
+                       {request.bucket,
+                        request.key,
+                        place_of(c, request.key).partition,
+                        std::move(request.value),
+                        request.read_only,
+                        batch_scope_of(c.client.bucket()),
+                        request.needs_outcome,
+                        request.crosses,
+                        {},
+                        queued},
+                       std::move(complete));
+  else
+    c.requests.ask(c, std::move(request), std::move(complete));
   if (pops)
     c.requests.in_flight().expect_pop(std::move(*pops));
 }

@@ -14,7 +14,7 @@ client_request primary_request(const protocol::bucket& bucket, std::string_view 
 /// @param script set if `args` has only its digest, which is not possible after MULTI.
 result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete,
                              std::shared_ptr<const std::string> script = {});
-/// Takes the queued commands, and sends them at once.
+/// Takes the queued commands, and lines them up or sends them at once.
 void send_transaction(call& c, transaction& multi, completion_fn complete);
 /// Adds the size and the keys of the command to the transaction. Fails if it cannot run as one request.
 result<void> add_to_transaction(call& c, const argument_views& args);

@@ -107,12 +107,13 @@ result<void> run_kv_range(call& c) {
     c.requests.ask(c, std::move(request), std::move(complete));
     return {};
   }
-  using scope = batched_command::scope;
+  using scope = lined_command::scope;
   auto within = bucket.in_one_partition    ? scope::partition
                 : bucket.ordered_pipelines ? scope::ordered_slot
                                            : scope::slot;
-  c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::move(request.key),
-                         std::move(request.value), request.read_only, within});
+  c.requests.line_up(
+      c, {bucket.id, std::move(request.key), form.where.partition, std::move(request.value), request.read_only, within},
+      std::move(complete));
   return {};
 }
 

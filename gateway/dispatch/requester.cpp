@@ -5,6 +5,7 @@
 #include "gateway/dispatch/reply_scan.hpp"
 #include "protocol/modes/strong/request.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -47,9 +48,13 @@ void write_explanation(writer& out, const client_reply& reply) {
 }
 
 uint64_t requester::begin(call& c, completion_fn complete) {
-  c.asked = true;
   if (c.spec.has(flag::barrier))
     pipeline_.raise_barrier();
+  return last_outside_line_ = push(c, std::move(complete), c.spec.may_write());
+}
+
+uint64_t requester::push(call& c, completion_fn complete, bool writes) {
+  c.asked = true;
   pending_command command;
   command.spec = &c.spec;
   command.via = &client_.via();
@@ -58,7 +63,7 @@ uint64_t requester::begin(call& c, completion_fn complete) {
     command.quorums = client_.quorums;
   command.began_us = c.began_us;
   command.resp3 = client_.info.resp3;
-  command.write = c.spec.may_write();
+  command.write = writes;
   command.explained = c.explained;
   command.muted = client_.replies != reply_mode::on && !c.pushes;
   command.timed_as = client_.timed_as();
@@ -67,15 +72,73 @@ uint64_t requester::begin(call& c, completion_fn complete) {
 
 uint64_t requester::begin_with_keys(call& c, completion_fn complete) {
   auto sequence = begin(c, std::move(complete));
+  if (!note_keys(c, sequence)) // A command that locks no key may touch any key.
+    pipeline_.raise_barrier();
+  return sequence;
+}
+
+bool requester::note_keys(const call& c, uint64_t sequence) {
   auto& command = pipeline_.at(sequence);
   auto is_first = true;
   if (c.args.size() <= arguments_locked_max)
     c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
       (std::exchange(is_first, false) ? command.hash : command.more_hashes.emplace_back()) = client_.hash_of(c.args[i]);
     });
-  if (is_first) // A command that locks no key may touch any key.
+  return !is_first;
+}
+
+/// A command that locks no key may touch any key, so it keeps its order among all others. So does a script whose
+/// messages could overtake a deferred one. Transactions that only read are limited like other reads.
+void requester::line_up(call& c, lined_command x, completion_fn complete) {
+  x.sequence = push(c, std::move(complete), x.queued > 0 ? !x.follower_read : c.spec.may_write());
+  auto has_keys = note_keys(c, x.sequence);
+  if (x.queued == 0 && (c.spec.has(flag::barrier) || c.args.size() > arguments_locked_max))
     pipeline_.raise_barrier();
-  return sequence;
+  if (!has_keys)
+    last_fence_ = x.sequence;
+  if (x.within == lined_command::scope::slot && (!has_keys || (c.spec.has(flag::runs_script) && !deferred_.empty())))
+    x.within = lined_command::scope::bucket;
+  line_.add(std::move(x));
+}
+
+/// It counts as a write, because its reply is no larger than the command. Its wait does not count as its time.
+void requester::defer(call& c) {
+  auto run = [this](completion& done) {
+    done.command.began_us = client_.stats.now_us;
+    run_first_deferred(done.out);
+    return true;
+  };
+  last_fence_ = push(c, run, true);
+  deferred_.emplace_hint(deferred_.end(), last_fence_, commands::arguments(c.args.begin(), c.args.end()));
+}
+
+void requester::keep_for_commit(commands::arguments args) {
+  deferred_.emplace_hint(deferred_.end(), pipeline_.first() + pipeline_.size() - 1, std::move(args));
+}
+
+void requester::send_lined_up() {
+  run_due_commands();
+  line_.send_ready();
+}
+
+void requester::run_due_commands() {
+  while (!deferred_.empty()) {
+    auto next = deferred_.begin()->first;
+    first_unanswered_ = std::max(first_unanswered_, pipeline_.first());
+    while (first_unanswered_ < next && pipeline_.at(first_unanswered_).done)
+      ++first_unanswered_;
+    if (first_unanswered_ < next || !pipeline_.at(next).spec->has(flag::deferrable))
+      return;
+    client_reply none;
+    write_reply({next, 0}, none);
+  }
+}
+
+void requester::run_first_deferred(writer out) {
+  auto first = deferred_.extract(deferred_.begin());
+  argument_views args{first.mapped().begin(), first.mapped().end()};
+  call c{client_, *this, client_.env, *find_command(args), args, out};
+  execute(c);
 }
 
 void requester::ask(call& c, client_request&& request, completion_fn complete) {
@@ -132,11 +195,13 @@ void requester::run_in_steps(place at, std::function<bool()> step) {
 void requester::on_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
   --outstanding_;
   if (abandoned_) {
-    if (!line_.take_batch_reply(sequence, reply, *this))
+    if (!line_.take_batch_reply(sequence, reply))
       complete({sequence, part}, reply);
+    if (outstanding_ == 0)
+      run_abandoned_before(line_.first_waiting());
     return;
   }
-  if (!line_.take_batch_reply(sequence, reply, *this) && !repeat_outdated_reads({sequence, part}, reply))
+  if (!line_.take_batch_reply(sequence, reply) && !repeat_outdated_reads({sequence, part}, reply))
     complete({sequence, part}, reply);
   send_lined_up();
 }
@@ -167,16 +232,40 @@ void requester::publish_unanswered(uint64_t sequence, client_reply& reply) {
       ->start(sequence);
 }
 
-void requester::complete(place at, client_reply& reply) {
-  auto may_publish = abandoned_ && pipeline_.pops().awaits_script(at.sequence);
+/// The messages that follow a write are published even if the client has left, unless that write was never sent.
+void requester::run_abandoned_before(uint64_t sequence) {
+  while (!deferred_.empty() && deferred_.begin()->first < sequence) {
+    std::string unheard;
+    run_first_deferred(writer{unheard});
+  }
+}
+
+void requester::complete_abandoned(place at, client_reply& reply) {
+  auto may_publish = pipeline_.pops().awaits_script(at.sequence);
+  auto has_messages = deferred_.count(at.sequence) > 0;
+  auto has_committed = has_messages && reply.status == errc::ok && !reply.values.empty() &&
+                       !protocol::strong::items_of_array(reply.values.front().value).empty();
   pipeline_.pops().on_reply(at.sequence, reply);
+  if (may_publish || has_messages) // Such a command has waited for all before a deferred one.
+    run_abandoned_before(at.sequence);
   if (may_publish)
     publish_unanswered(at.sequence, reply);
-  if (abandoned_) {
-    if (auto cleanup = cleanups_.find(at.sequence); cleanup != cleanups_.end())
-      cleanup->second(at.part, std::move(reply));
-    return;
-  }
+  if (has_committed)
+    run_abandoned_before(at.sequence + 1);
+  deferred_.erase(at.sequence);
+  if (auto cleanup = cleanups_.find(at.sequence); cleanup != cleanups_.end())
+    cleanup->second(at.part, std::move(reply));
+}
+
+void requester::complete(place at, client_reply& reply) {
+  if (abandoned_)
+    return complete_abandoned(at, reply);
+  pipeline_.pops().on_reply(at.sequence, reply);
+  write_reply(at, reply);
+  run_due_commands();
+}
+
+void requester::write_reply(place at, client_reply& reply) {
   auto& command = pipeline_.at(at.sequence);
   auto& buffer = pipeline_.buffer_of(at.sequence);
   auto start = buffer.size();
@@ -198,6 +287,7 @@ void requester::complete(place at, client_reply& reply) {
     command.rest.reset();
   }
   pipeline_.finish(at.sequence, bytes);
+  deferred_.erase(at.sequence);
   if (at.sequence < pipeline_.first() && client_.session.has_reads())
     client_.session.given_before(pipeline_.first());
 }
@@ -212,7 +302,6 @@ void requester::set_cleanup(uint64_t sequence, cleanup_fn cleanup) {
 void requester::abandon() {
   abandoned_ = true;
   pipeline_.abandon();
-  line_.drop_waiting();
   arriving_.reset();
 }
 

@@ -46,8 +46,18 @@ public:
   /// A chain must reach its coordinator in one batch, so it ends with the input that has been read.
   void end_chain() { chained_ = 0; }
 
-  primary_line& line() { return line_; }
-  void send_lined_up() { line_.send_ready(*this); }
+  /// Adds the command to the line for the primaries. Sets its sequence number, and may widen its scope.
+  void line_up(call& c, lined_command x, completion_fn complete);
+  /// Runs a deferrable command when all earlier ones have been answered. @pre has_only_lined_up()
+  void defer(call& c);
+  /// Runs this deferrable part of the last transaction if that commits after its client has left.
+  void keep_for_commit(commands::arguments args);
+  /// True if all commands in the pipeline are lined up, deferred or answered.
+  bool has_only_lined_up() const { return pipeline_.first() > last_outside_line_; }
+  /// True while the pipeline has a command that only those in the line may follow.
+  bool is_fenced() const { return pipeline_.first() <= last_fence_; }
+  const primary_line& line() const { return line_; }
+  void send_lined_up();
   void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply);
   /// Passes a reply to the completion of its command, and finishes the command if that has written its reply.
   void complete(place at, client_reply& reply);
@@ -71,6 +81,14 @@ public:
 private:
   static constexpr size_t chain_max = 16; // Each value is stored with about 15 bytes per write before it.
 
+  uint64_t push(call& c, completion_fn complete, bool writes);
+  /// @returns false if the command has no keys that could be locked.
+  bool note_keys(const call& c, uint64_t sequence);
+  void write_reply(place at, client_reply& reply);
+  void run_due_commands();
+  void run_first_deferred(writer out);
+  void complete_abandoned(place at, client_reply& reply);
+  void run_abandoned_before(uint64_t sequence);
   void publish_unanswered(uint64_t sequence, client_reply& reply);
   bool repeat_outdated_reads(place at, const client_reply& reply);
 
@@ -78,7 +96,10 @@ private:
   client_state& client_;
   pipeline& pipeline_;
   request_port& port_;
-  primary_line line_;
+  primary_line line_{*this};
+  std::multimap<uint64_t, commands::arguments> deferred_; // By their own sequence number, or that of their EXEC.
+  uint64_t last_outside_line_ = 0, last_fence_ = 0;       // Sequence numbers. 0: there has been none.
+  uint64_t first_unanswered_ = 0;                         // All commands before it have been answered.
   std::shared_ptr<const std::string> input_owner_;
   std::unique_ptr<arriving_command> arriving_;
   std::map<uint64_t, cleanup_fn> cleanups_;

@@ -149,7 +149,7 @@ private:
 };
 
 /// @returns null if the transaction has not run. Its reply has then been written.
-std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user_ptr& by) {
+std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user_ptr& by, bucket_id bucket) {
   protocol::byte_reader in{done.text()};
   auto head = protocol::strong::read_reply_head(in, 0);
   if (done.reply.status != errc::ok) {
@@ -161,7 +161,7 @@ std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user
   } else if (!in.ok() || head.what != commands::reply::kind::array) {
     done.write_encoded();
   } else {
-    done.client.env.busy.note_reply(done.client.bucket().id, done.client.stats.now_us);
+    done.client.env.busy.note_reply(bucket, done.client.stats.now_us);
     return std::make_shared<reply_scan>(done.client, done.requests, done.reply, done.text().size() - in.left(),
                                         head.items, by);
   }
@@ -171,6 +171,7 @@ std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user
 struct exec_completion {
   exec_reply reply;
   acl::user_ptr by;
+  bucket_id bucket;
   tracked_scripts scripts{};
   std::shared_ptr<reply_scan> scan{};
   std::vector<const command*> lookups{}; // For each command of the primary. Null: it is no read of keys.
@@ -179,7 +180,7 @@ struct exec_completion {
     if (reply.waits())
       return write_or_ask(done, reply.resume(done));
     if (!scan) {
-      scan = take_primary_reply(done, by);
+      scan = take_primary_reply(done, by, bucket);
       if (!scan || !scan->start(done.sequence))
         return !scan;
     }
@@ -262,6 +263,7 @@ result<void> run_exec(call& c) {
     c.reply.null_array();
     return {};
   }
+  auto deferrable = multi.lines_up() ? multi.own : local_commands{};
   exec_reply reply{std::move(multi.own), multi.commands};
   if (multi.commands.empty() && multi.watched.empty()) {
     if (reply.begin(c.client, c.requests, c.reply.resp3())) {
@@ -269,11 +271,11 @@ result<void> run_exec(call& c) {
       }
     } else {
       auto question = reply.question();
-      c.requests.ask(c, std::move(question), exec_completion{std::move(reply), c.client.user()});
+      c.requests.ask(c, std::move(question), exec_completion{std::move(reply), c.client.user(), c.client.bucket().id});
     }
     return {};
   }
-  exec_completion finish{std::move(reply), c.client.user(), track_transaction(c, multi.commands)};
+  exec_completion finish{std::move(reply), c.client.user(), c.client.bucket().id, track_transaction(c, multi.commands)};
   finish.lookups.reserve(multi.commands.size());
   for (size_t i = 0; i < multi.commands.size(); ++i)
     finish.lookups.push_back(count_queued(c.client.stats, multi.commands.name(i)));
@@ -285,6 +287,9 @@ result<void> run_exec(call& c) {
   CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
   auto flushes = flushes_in(c, multi.commands);
   send_transaction(c, multi, std::move(complete));
+  for (auto& x : deferrable)
+    if (x.error.empty())
+      c.requests.keep_for_commit(std::move(x.args));
   for (auto& x : flushes)
     record_at_reply(c, std::move(x));
   return {};
@@ -353,6 +358,7 @@ result<void> queue_locally(call& c, std::string error) {
   auto& multi = c.client.multi;
   CREMA_CHECK(error.empty() ? add_to_transaction(c, c.args) : check_request_size(c.args, multi.bytes));
   multi.bytes += error.size();
+  multi.runs_alone = multi.runs_alone || (error.empty() && !c.spec.has(flag::deferrable));
   multi.own.push_back({multi.commands.size(),
                        error.empty() ? commands::arguments(c.args.begin(), c.args.end()) : commands::arguments{},
                        std::move(error)});
@@ -372,14 +378,14 @@ void add_transaction_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("transactions", "transaction", converges, {
-    {"discard", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction, {}, run_discard,
-     "2.0.0", "Discard the commands queued after MULTI"},
+    {"discard", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction | sets_up_next, {},
+     run_discard, "2.0.0", "Discard the commands queued after MULTI"},
     {"exec", 1, noscript | any_time | skip_slowlog | strong_only | barrier | controls_transaction | ends_transaction,
      {}, run_exec, "1.2.0", "Run the commands queued after MULTI"},
-    {"multi", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction, {}, run_multi, "1.2.0",
-     "Begin a transaction"},
-    {"unwatch", 1, noscript | any_time | fast | allow_busy | strong_only | ends_work | at_exec, {}, run_unwatch,
-     "2.2.0", "Forget the watched keys"},
+    {"multi", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction | sets_up_next, {},
+     run_multi, "1.2.0", "Begin a transaction"},
+    {"unwatch", 1, noscript | any_time | fast | allow_busy | strong_only | ends_work | at_exec | sets_up_next, {},
+     run_unwatch, "2.2.0", "Forget the watched keys"},
   });
   table.add("transactions", "transaction", {
     {"watch", -2, noscript | any_time | fast | allow_busy | strong_only | controls_transaction | watches, keys_from(1,

@@ -11,7 +11,7 @@ COUNT = "redis.call('set', KEYS[1], 1) return redis.call('incr', KEYS[2])"
 UNDECLARED = "redis.call('set', KEYS[1], 1) return redis.call('incr', 'undeclared')"
 STEPS = {
     "transaction": lambda client, own: client.pipeline([("MULTI",), ("SET", own, 1), ("INCR", "transaction"), ("EXEC",)])[-1][1],
-    "pipeline": lambda client, own: client.pipeline([("SET", own, 1), ("INCR", "pipeline")])[1],
+    "pipeline": lambda client, own: client.pipeline([("SET", own, 1), ("SET", own + "x", 1), ("INCR", "pipeline")])[2],
     "script": lambda client, own: client.call("EVAL", COUNT, 2, own, "script"),
     "undeclared": lambda client, own: client.call("EVAL", UNDECLARED, 1, own),
     "worker": lambda client, own: int(client.call("BRPOP", own, "jobs", 0)[1]),

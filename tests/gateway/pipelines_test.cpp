@@ -32,6 +32,13 @@ std::string under_way(const dialogue& d) {
 
 client_reply said(const reply& x) { return value_reply(protocol::strong::encode(x)); }
 reply numbers(int64_t a, int64_t b) { return reply::array({reply::integer(a), reply::integer(b)}); }
+client_reply ones(size_t count) { return said(reply::array(std::vector<reply>(count, reply::integer(1)))); }
+
+/// @param commands separated by commas.
+std::string inline_commands(std::string commands) {
+  std::replace(commands.begin(), commands.end(), ',', '\n');
+  return commands + "\n";
+}
 
 TEST(StrongPipelines, CommandsOfOneSlotLeaveTogetherAndOthersBesideThem) {
   dialogue d{strong_options(false)};
@@ -128,15 +135,15 @@ TEST(StrongPipelines, ARefusedOrderedPipelineIsSentInQuarters) {
   opts.cluster_now.buckets[0].ordered_pipelines = true;
   dialogue d{opts};
   std::string bytes;
-  for (const auto* key : {"a", "b", "c", "d", "e"})
-    bytes += encoded({"INCR", key});
+  for (char key = 'a'; key <= 'i'; ++key)
+    bytes += encoded({"INCR", {key}});
   d.send_bytes(bytes);
   d.answer(0, said(reply{}));
-  EXPECT_EQ(under_way(d), "INCR a, INCR b");
-  d.answer(0, said(numbers(1, 1)));
-  EXPECT_EQ(under_way(d), "INCR c, INCR d");
+  EXPECT_EQ(under_way(d), "INCR a, INCR b, INCR c");
+  d.answer(0, ones(3));
+  EXPECT_EQ(under_way(d), "INCR d, INCR e, INCR f");
   d.answer(0, said(reply{}));
-  EXPECT_EQ(under_way(d), "INCR c");
+  EXPECT_EQ(under_way(d), "INCR d");
 }
 
 TEST(StrongPipelines, WhatMayHaveHappenedIsNotSentAgain) {
@@ -157,6 +164,86 @@ TEST(StrongPipelines, WhatAScriptHasPublishedIsSentWhenItHasHappened) {
   d.answer(0, said(reply::array({published})));
   EXPECT_EQ(d.heard(), "+OK\r\n+QUEUED\r\n*1\r\n:7\r\n");
   EXPECT_EQ(d.port.messages, std::vector<std::string>(2, "news free"));
+}
+
+TEST(StrongPipelines, TransactionsShareARequest) {
+  dialogue d{strong_options(true)};
+  d.send_bytes(inline_commands("MULTI,INCR a,INCR b,EXEC,INCR c,MULTI,INCR a,PUBLISH news a,EXEC"));
+  EXPECT_EQ(under_way(d), "INCR a, INCR b, INCR c, INCR a");
+  EXPECT_TRUE(d.port.messages.empty());
+  d.answer(0, said(reply::array({reply::integer(1), reply::error("ERR b"), reply::integer(3), reply::integer(2)})));
+  EXPECT_EQ(d.heard(),
+            "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n-ERR b\r\n:3\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:2\r\n:0\r\n");
+  EXPECT_EQ(d.port.messages, std::vector<std::string>{"news a"});
+}
+
+TEST(StrongPipelines, CommandsWithoutKeysDoNotEndABatch) {
+  for (const std::string between : {"PING", "ECHO x", "TIME", "SELECT 0", "PUBLISH c m", "SPUBLISH c m", "UNWATCH",
+                                    "CLIENT REPLY ON", "MULTI,DISCARD", "EVAL x 0", "EVAL x 1 k"}) {
+    dialogue d{strong_options(true)};
+    d.send_bytes(inline_commands("MULTI,INCR a,EXEC," + between + ",MULTI,INCR a,EXEC"));
+    ASSERT_EQ(d.port.open.size(), 1U) << between;
+    d.answer(0, ones(between[1] == 'V' ? 3 : 2));
+    EXPECT_EQ(d.heard().find('-'), std::string::npos) << between;
+    EXPECT_TRUE(d.port.open.empty() && d.talk.idle()) << between;
+  }
+}
+
+TEST(StrongPipelines, AMessageWaitsForAllEarlierWritesAndKeepsItsOrder) {
+  dialogue d{strong_options(false)};
+  d.send_bytes(inline_commands("INCR a,INCR b,PUBLISH news 1,INCR c,PUBLISH news 2,EVAL x 1 d,PUBLISH news 4"));
+  EXPECT_EQ(under_way(d), "INCR a | INCR b | INCR c");
+  d.answer(1, said(reply::integer(1)));
+  EXPECT_TRUE(d.port.messages.empty());
+  d.answer(0, said(reply::integer(1)));
+  EXPECT_EQ(d.port.messages, std::vector<std::string>{"news 1"});
+  d.answer(0, said(reply::integer(1)));
+  d.answer(0, said({reply::kind::published, 0, {}, {reply::integer(7), reply::bulk("news"), reply::bulk("3")}}));
+  EXPECT_EQ(d.port.messages, (std::vector<std::string>{"news 1", "news 2", "news 3", "news 4"}));
+  EXPECT_EQ(d.heard(), ":1\r\n:1\r\n:0\r\n:1\r\n:0\r\n:7\r\n:0\r\n");
+}
+
+TEST(StrongPipelines, OtherCommandsWaitForATransactionOrAMessage) {
+  for (const std::string first : {"MULTI,INCR a,EXEC", "INCR a,PUBLISH c m", "EVAL x 0"})
+    for (const std::string next : {"SUBSCRIBE c", "CLIENT SETNAME x", "RESET", "WATCH b", "SELECT 1,SET b 1"}) {
+      dialogue d{strong_options(true)};
+      d.send_bytes(inline_commands(first + "," + next));
+      EXPECT_TRUE(d.waiting() > 0 && d.port.open.size() == 1) << first << " " << next;
+      d.answer(0, first[0] == 'M' ? ones(1) : said(reply::integer(1)));
+      EXPECT_EQ(d.waiting(), 0U) << first << " " << next;
+    }
+}
+
+TEST(StrongPipelines, ATransactionOrAMessageWaitsForCommandsOutsideTheLine) {
+  dialogue d{strong_options(true)};
+  d.send_bytes(inline_commands("SELECT 1,GET b,SELECT 0,PUBLISH c m,MULTI,INCR a,EXEC"));
+  EXPECT_TRUE(d.port.open.size() == 1 && d.port.messages.empty());
+  d.answer(0, value_reply("1"));
+  EXPECT_EQ(d.port.messages.size(), 1U);
+  EXPECT_EQ(under_way(d), "INCR a");
+}
+
+TEST(StrongPipelines, ATransactionThatChangesTheConnectionOrFlushesRunsAlone) {
+  for (const std::string queued : {"CLIENT SETNAME x", "UNWATCH", "FLUSHDB"}) {
+    dialogue d{strong_options(true)};
+    d.send_bytes(inline_commands("INCR a,MULTI,INCR b," + queued + ",EXEC,INCR c"));
+    EXPECT_EQ(under_way(d), "INCR a") << queued;
+    d.answer(0, said(reply::integer(1)));
+    EXPECT_EQ(under_way(d), queued == "FLUSHDB" ? "INCR b, FLUSHDB FLUSHDB" : "INCR b");
+  }
+}
+
+TEST(StrongPipelines, TheMessagesOfAClientThatHasLeftFollowTheWritesThatRan) {
+  for (auto is_refused : {false, true}) {
+    dialogue d{strong_options(true)};
+    d.send_bytes(inline_commands("INCR a,PUBLISH news 1,MULTI,INCR b,PUBLISH news 2,EXEC,PUBLISH news 3"));
+    d.send_bytes(inline_commands("INCR unsent,PUBLISH news 4"));
+    d.talk.abandon();
+    d.answer(0, is_refused ? said(reply{}) : ones(2));
+    EXPECT_EQ(d.port.messages,
+              (is_refused ? std::vector<std::string>{} : std::vector<std::string>{"news 1", "news 2", "news 3"}));
+    EXPECT_TRUE(d.port.open.empty());
+  }
 }
 
 } // namespace

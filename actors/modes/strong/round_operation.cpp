@@ -16,23 +16,21 @@ void round_operation::start() {
 }
 
 void round_operation::next_round() {
-  constexpr protocol::tunable<unsigned> rounds_max{3, 1, 5};
+  constexpr protocol::tunable<unsigned> rounds_max{3, 1, 5}, settling_rounds_max{12, 1, 5};
   parts_.clear();
   if (answered || !read_)
     return;
-  if (rounds_ == rounds_max())
+  if (rounds_ == rounds_max() + std::min<unsigned>(settling_rounds_, settling_rounds_max()))
     return use_locks();
   settle_with_all();
   keep_nodes(0);
-  if (!protocol::planted(protocol::bug::round_keeps_answers))
+  if (settling_rounds_ == 0 && !protocol::planted(protocol::bug::round_keeps_answers))
     answers_.clear();
   counts_.repeated += rounds_++ > 0 ? 1 : 0;
   round_began_ = context_.env->own_time();
-  has_newer_value_ = false;
   deadlines_ = {};
-  auto& pieces = read_->pieces();
-  open_pieces_ = pieces.size();
-  if (!all_of(pieces, [this](piece& x) { return place(x); }))
+  open_pieces_ = static_cast<size_t>(read_->pieces().end() - read_->first_open());
+  if (!std::all_of(read_->first_open(), read_->pieces().end(), [this](piece& x) { return place(x); }))
     return use_locks();
   for (auto& x : parts_) {
     replica_op op;
@@ -119,17 +117,24 @@ void round_operation::add(node_id node, const protocol::strong::round_question& 
 void round_operation::on_answer(node_id from, replica_answer answer) {
   if (!read_)
     return strong_operation::on_answer(from, std::move(answer));
+  if (answer.status == errc::late && !answered && request.pipelined > 1) {
+    // Locks on its other keys would hold up their writers. The line sends smaller parts of a refused batch instead.
+    parts_.clear();
+    return finish(protocol::strong::encode(commands::reply{}));
+  }
   if (answer.what != replica_answer::kind::ran)
     return answered || answer.status == errc::behind ? next_round() : use_locks();
   protocol::byte_reader in{answers_.emplace_front(std::move(answer.data))};
   auto number = in.varint();
   if (number >= parts_.size() || !take_results(in, parts_[number]))
     return next_round();
-  if (answered || open_pieces_ > 0)
+  if (answered || open_pieces_ > 0 || !read_)
     return;
-  if (has_newer_value_ || deadlines_.overlap())
+  if (!deadlines_.overlap() && read_->settle())
+    ++settling_rounds_;
+  if (!read_->is_settled())
     return next_round();
-  auto joined = read_ ? read_->join_replies() : std::nullopt;
+  auto joined = read_->join_replies();
   if (!joined)
     return use_locks();
   ++counts_.unlocked;
@@ -150,9 +155,8 @@ bool round_operation::take_results(protocol::byte_reader& in, part& asked) {
     assert(open_pieces_ > 0);
     --open_pieces_;
     deadlines_.merge(told.deadlines);
-    if (!told.predates(elapsed))
-      has_newer_value_ = true;
-    else if (!protocol::planted(protocol::bug::round_keeps_answers) || x.asks->reply.empty())
+    x.asks->is_newer = !told.predates(elapsed);
+    if (!protocol::planted(protocol::bug::round_keeps_answers) || x.asks->reply.empty())
       x.asks->reply = told.reply;
   }
   return true;

@@ -2,7 +2,8 @@
 // request at once, in one part for each lane that it asks. If no round succeeds, the request goes on as a
 // strong_operation, with locks.
 //
-// Invariant: the reply comes from one round, and shows the committed state at the start of that round.
+// Invariant: the reply comes from one round, and shows the committed state at the start of that round. Only a pipeline
+// keeps replies of earlier rounds (divided_read.hpp).
 #pragma once
 
 #include "actors/modes/strong/strong_operation.hpp"
@@ -64,8 +65,8 @@ private:
   size_t open_pieces_ = 0;
   lease_instant round_began_{};
   protocol::strong::expiry_bounds deadlines_;
-  bool has_newer_value_ = false; // A result may have been committed after the round began.
   uint8_t rounds_ = 0;
+  uint8_t settling_rounds_ = 0; // Those that have settled some commands of a pipeline.
 };
 
 } // namespace crema

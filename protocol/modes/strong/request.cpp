@@ -156,19 +156,18 @@ std::string encode_transaction(size_t count, std::string encoded, const std::vec
   return frame_commands(1, count, std::move(encoded), watched);
 }
 
-std::string encode_together(const std::vector<std::string_view>& requests) {
-  size_t size = 0;
+std::string encode_together(const std::vector<std::string_view>& requests, bool as_transaction) {
+  size_t size = 0, count = 0;
   for (auto x : requests)
     size += x.size();
-  std::string bytes;
-  bytes.reserve(size);
-  byte_writer out{bytes};
-  out.u8(2);
-  out.varint(requests.size());
-  for (auto x : requests)
-    out.raw(x.substr(2, x.size() - 3)); // Between the count of commands and that of watched keys.
-  out.varint(0);
-  return bytes;
+  std::string commands;
+  commands.reserve(size);
+  for (auto x : requests) {
+    byte_reader in{x.substr(1, x.size() - 2)}; // Between the kind and the count of watched keys.
+    count += in.varint();
+    commands += in.rest();
+  }
+  return frame_commands(as_transaction ? 1 : 2, count, std::move(commands), {});
 }
 
 std::optional<request> decode_request(std::string_view bytes) {
@@ -240,6 +239,11 @@ std::string encode_and_free(reply x) {
   if (auto* meter = pause_scope::current)
     commands::discard_reply(*meter, x);
   return bytes;
+}
+
+void write_array_head(byte_writer& out, size_t items) {
+  out.u8(static_cast<uint8_t>(reply::kind::array));
+  out.varint(items);
 }
 
 std::vector<std::string_view> items_of_array(std::string_view bytes) {

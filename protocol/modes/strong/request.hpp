@@ -45,8 +45,9 @@ void append_command(std::string& encoded, const std::vector<std::string_view>& a
 /// As encode_command(), for the result of append_command().
 std::string request_of_command(std::string encoded);
 std::string encode_transaction(size_t count, std::string encoded, const std::vector<watched_key>& watched);
-/// The commands of these requests, `together`. @pre each is by encode_command().
-std::string encode_together(const std::vector<std::string_view>& requests);
+/// The commands of these requests, `together` or as an ordinary transaction.
+/// @pre Each is by encode_command(), or by encode_transaction() without watched keys.
+std::string encode_together(const std::vector<std::string_view>& requests, bool as_transaction = false);
 /// Sets request::tracking_client in an encoded request that has none.
 void add_tracking_client(std::string& request, uint64_t client);
 /// Sets request::no_touch in an encoded request, after any tracking client.
@@ -63,6 +64,9 @@ std::string encode_and_free(reply x);
 std::optional<reply> decode_reply(std::string_view bytes);
 /// The encoded items of an encoded array. Empty if the bytes are anything else.
 std::vector<std::string_view> items_of_array(std::string_view bytes);
+
+/// Begins an encoded array, whose items have to follow.
+void write_array_head(byte_writer& out, size_t items);
 
 /// An encoded reply without its items, which follow it.
 struct reply_head {

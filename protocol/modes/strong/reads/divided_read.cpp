@@ -1,6 +1,9 @@
 #include "protocol/modes/strong/reads/divided_read.hpp"
 
+#include "protocol/planted.hpp"
 #include "protocol/ring/slot.hpp"
+
+#include <algorithm>
 
 namespace crema::protocol::strong {
 
@@ -8,11 +11,6 @@ namespace {
 
 constexpr size_t divided_bytes_max = size_t{256} << 10, joined_bytes_max = size_t{8} << 20;
 constexpr size_t read_pieces_max = 10'000;
-
-void write_array_head(byte_writer& out, size_t items) {
-  out.u8(static_cast<uint8_t>(reply::kind::array));
-  out.varint(items);
-}
 
 } // namespace
 
@@ -30,7 +28,9 @@ std::optional<divided_read> divided_read::of(std::string_view encoded, uint32_t 
     return std::nullopt;
   byte_reader in{encoded};
   divided_read all;
-  all.is_transaction_ = in.u8() != 0;
+  auto kind = in.u8();
+  all.is_transaction_ = kind != 0;
+  all.is_pipeline_ = kind == 2;
   std::vector<std::string_view> args;
   for (auto left = in.varint(); left > 0; --left) {
     auto rest = encoded.substr(encoded.size() - in.left());
@@ -75,6 +75,25 @@ bool divided_read::add(const std::vector<std::string_view>& args, std::string_vi
   commands_.emplace_back();
   pieces_.push_back({*only, encoded});
   return true;
+}
+
+/// A newer reply was current when its replica read it, which was after the round began and before the next one begins.
+/// The replies behind it may have been outdated by then.
+bool divided_read::settle() {
+  auto is_newer = [](const piece& x) { return x.is_newer; };
+  if (!is_pipeline_ && any_of(pieces_, is_newer))
+    return false;
+  auto before = settled_commands_;
+  for (auto has_newer = false; !has_newer && !is_settled();) {
+    auto count = commands_[settled_commands_].pieces;
+    has_newer = std::any_of(first_open(), first_open() + static_cast<std::ptrdiff_t>(count), is_newer);
+    if (has_newer && count > 1)
+      break;
+    ++settled_commands_;
+    settled_pieces_ += count;
+    has_newer = has_newer && !planted(bug::round_settles_later_reads);
+  }
+  return settled_commands_ > before;
 }
 
 std::optional<std::string> divided_read::join_replies() const {

@@ -42,6 +42,24 @@ TEST(DividedRead, LeavesOtherRequestsToLocks) {
     EXPECT_FALSE(divided_read::of(watching.substr(0, size), partitions));
 }
 
+TEST(DividedRead, SettlesAPipelineUpToItsFirstNewerReply) {
+  for (auto is_pipeline : {false, true}) {
+    auto encoded =
+        encode(request{{{"GET", "a"}, {"GET", "b"}, {"GET", "c"}, {"MGET", "d", "e"}}, true, {}, is_pipeline});
+    auto divided = divided_read::of(encoded, partitions).value();
+    auto settled_with_newer = [&](size_t newer) {
+      for (size_t i = 0; i < divided.pieces().size(); ++i)
+        divided.pieces()[i].is_newer = i == newer;
+      divided.settle();
+      return divided.first_open() - divided.pieces().begin();
+    };
+    EXPECT_EQ(settled_with_newer(1), is_pipeline ? 2 : 0);
+    EXPECT_EQ(settled_with_newer(4), is_pipeline ? 3 : 0); // The keys of MGET show one moment.
+    EXPECT_FALSE(divided.settle());
+    EXPECT_EQ(settled_with_newer(5), 5);
+  }
+}
+
 TEST(DividedRead, KeepsNoTouch) {
   for (auto no_touch : {false, true})
     for (uint64_t client : {0U, 128U}) {
