@@ -25,6 +25,7 @@
 #include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
+#include "apps/simulation/workloads/pipeline_clients.hpp"
 #include "apps/simulation/workloads/round_clients.hpp"
 #include "apps/simulation/workloads/scrubs.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
@@ -75,6 +76,7 @@ public:
     listings_.start();
     locks_.start();
     rounds_.start();
+    pipelines_.start();
     transactions_.start();
     fields_.start(options_.duration);
     collections_.start(options_.duration);
@@ -194,6 +196,7 @@ private:
     listings_.stop();
     locks_.stop();
     rounds_.stop();
+    pipelines_.stop();
     transactions_.stop();
     fields_.stop();
     collections_.stop();
@@ -352,6 +355,7 @@ private:
     transactions_.check(faults_.log(), out);
     collections_.check(faults_.log(), out);
     rounds_.check(faults_.log(), out);
+    pipelines_.check(faults_.log(), out);
   }
 
   /// Of which no member knows.
@@ -385,6 +389,7 @@ private:
   crdt_clients crdt_clients_{world_, history_, seeds_.split(), client_options()};
   site_clients site_clients_{world_, history_, random_stream{options_.seed * 13}, client_options()};
   round_clients rounds_{world_, random_stream{options_.seed * 29}};
+  pipeline_clients pipelines_{world_, random_stream{options_.seed * 47}};
   time_watch times_{world_};
   run_checks checks_{world_, history_, faults_};
   settling settling_{world_, faults_, checks_};

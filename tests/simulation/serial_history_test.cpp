@@ -56,6 +56,14 @@ TEST(SerialHistory, RejectsReadersThatDisagreeOnTheOrder) {
   EXPECT_EQ(broken_rule({ran(0, 9, {"a"}), ran(0, 9, {"b"}), first, second}, {0}, {1}), serializable);
 }
 
+TEST(SerialHistory, RejectsARequestThatOvertakesAnAnsweredOneOfItsPipeline) {
+  auto second = ran(0, 9, {"b"}), reader = ran(0, 9, {}, {saw("a", {}), saw("b", {1})});
+  EXPECT_EQ(broken_rule({ran(0, 9, {"a"}), second, reader}, {0}, {1}), "");
+  second.follows = {0};
+  EXPECT_EQ(broken_rule({ran(0, 9, {"a"}), second, reader}, {0}, {1}), serializable);
+  EXPECT_EQ(broken_rule({unanswered({"a"}), second, reader}, {0}, {1}), "");
+}
+
 TEST(SerialHistory, RejectsAStaleReadOnlyAfterTheAnswer) {
   EXPECT_EQ(broken_rule({ran(0, 5, {"a"}), ran(5, 9, {}, {saw("a", {})})}, {0}, {}), "");
   EXPECT_EQ(broken_rule({ran(0, 5, {"a"}), ran(0, 6, {}), ran(7, 9, {}, {saw("a", {})})}, {0}, {}), serializable);

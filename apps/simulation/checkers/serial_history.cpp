@@ -82,6 +82,9 @@ public:
       check_atomic(number);
       for (const auto& view : requests_[number].views)
         add_view(number, view);
+      for (auto earlier : requests_[number].follows)
+        if (requests_[earlier].answered) // A write with an unknown outcome may take effect later.
+          graph_.add({earlier, number, "is followed in its pipeline"});
     }
     add_real_time();
     report_cycle();

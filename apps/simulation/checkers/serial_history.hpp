@@ -2,7 +2,7 @@
 //
 // A request appends its own number to some keys, so the value of a key is the order of its writers. Request A must come
 // before B if A precedes B in a key, if B has seen A's element, if A has missed B's element, or if A was answered
-// before B was sent. A serial order exists exactly if these dependencies form no cycle.
+// before B was sent or is ahead of it in a pipeline. A serial order exists exactly if these dependencies form no cycle.
 #pragma once
 
 #include "apps/simulation/world/world.hpp"
@@ -28,8 +28,9 @@ struct serial_request {
   std::optional<sim_time> answered{}; ///< Set if the request is known to have taken effect.
   std::vector<std::string> appends{}; ///< The keys.
   std::vector<key_view> views{};
-  bool refused = false; ///< The client was told that the request had no effect.
-  std::string text{};   ///< For reports.
+  bool refused = false;          ///< The client was told that the request had no effect.
+  std::string text{};            ///< For reports.
+  std::vector<size_t> follows{}; ///< The earlier requests of its pipeline that it must not overtake.
 };
 
 struct serial_history {
