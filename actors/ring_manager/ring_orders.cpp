@@ -6,7 +6,6 @@
 #include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/ring_features.hpp"
 #include "protocol/topology/change_wait.hpp"
-#include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
@@ -30,6 +29,18 @@ protocol::member_doubts doubts_of(const ring_manager_state& st) {
   return doubts;
 }
 
+/// Heartbeats do not carry a peer's reserve, so it is taken to equal this node's.
+std::map<node_id, uint64_t> room_of_members(const ring_manager_state& st) {
+  const auto& disks = st.env->shared->disks;
+  std::map<node_id, uint64_t> room;
+  for (const auto& m : st.ring().members)
+    if (disks.level_of(m.id) != protocol::disk_level::ample)
+      room[m.id] = 0;
+    else if (auto used = value_or(st.measured.usage, m.id, {}); used.disk_free != 0)
+      room[m.id] = protocol::bytes_until_low(used.disk_free, disks.own_state().reserve, used.stored);
+  return room;
+}
+
 protocol::planning given(const ring_manager_state& st) {
   protocol::planning result;
   result.origin = st.env->origin;
@@ -38,6 +49,7 @@ protocol::planning given(const ring_manager_state& st) {
   result.bytes = known_bytes(st);
   result.wants_copysets = wants_copysets(st);
   result.doubts = doubts_of(st);
+  result.room = room_of_members(st);
   return result;
 }
 
@@ -377,12 +389,6 @@ void on_order(ring_manager_self self, topology_query& x) {
     if (auto error = too_old_for(st, std::get<protocol::topology_plan>(result).after); !error.empty())
       return tell(error_json(error));
     auto& plan = std::get<protocol::topology_plan>(result);
-    if (plan.after.sharding && !st.ring().sharding)
-      if (auto why =
-              protocol::lack_of_room_for_shards(plan.after, known_bytes(st), st.measured.usage, st.env->shared->disks,
-                                                st.env->shared->disks.own_state().reserve);
-          !why.empty())
-        return tell(error_json(why));
     warn_of_absent(st, plan);
     auto shown = show(st, plan);
     shown["id"] = st.plans.add(x.order.changes, std::move(plan), st.now());

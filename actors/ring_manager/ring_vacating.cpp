@@ -8,22 +8,6 @@ namespace crema {
 
 namespace {
 
-/// Heartbeats do not carry a peer's reserve, so it is taken to equal this node's.
-void add_disks(const ring_manager_state& st, protocol::vacating_facts& facts) {
-  const auto& disks = st.env->shared->disks;
-  for (const auto& m : st.ring().members) {
-    auto level = m.id == st.env->self ? disks.own() : disks.level_of(m.id);
-    auto used = st.measured.usage.find(m.id);
-    if (level >= protocol::disk_level::full)
-      facts.full.insert(m.id);
-    if (level != protocol::disk_level::ample)
-      facts.room[m.id] = 0;
-    else if (used != st.measured.usage.end() && used->second.disk_free != 0)
-      facts.room[m.id] =
-          protocol::bytes_until_low(used->second.disk_free, disks.own_state().reserve, used->second.stored);
-  }
-}
-
 protocol::vacating_outlook outlook_of(ring_manager_state& st) {
   const auto& shared = st.env->shared;
   auto own = protocol::fitness_of(!shared->condition.fault().why.empty(), shared->leases.leaves(st.env->self));
@@ -34,7 +18,9 @@ protocol::vacating_outlook outlook_of(ring_manager_state& st) {
       if (auto known = st.state.directories.find(node); known != st.state.directories.end() && known->second != first)
         facts.with_new_disks.insert(node);
   if (protocol::may_plan_vacating(st.ring(), facts)) { // The sizes take a pass over the ring.
-    add_disks(st, facts);
+    for (const auto& m : st.ring().members)
+      if (shared->disks.level_of(m.id) >= protocol::disk_level::full)
+        facts.full.insert(m.id);
     facts.lacks_votes = st.orders.lacked_majority();
     for (const auto& [index, report] : st.sizes->reports())
       facts.reported_in[static_cast<node_id>(index)] = report.epoch_voted;

@@ -1,10 +1,35 @@
 #include "protocol/sizes/uneven_load.hpp"
 
+#include "base/counted_noun.hpp"
+#include "base/text.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
 #include <cmath>
 
 namespace crema::protocol {
+
+namespace {
+
+/// A note if partitions of a bucket that was sharded later are not yet where the table wants them. Otherwise empty.
+std::string note_on_kept_rows(const ring& known, const bucket& b) {
+  auto is_vacated = [&known](node_id x) { return known.is_vacated(x); };
+  size_t waiting = 0;
+  std::set<std::string> awaited;
+  for (auto x = known.kept.lower_bound({b.id, 0}); x != known.kept.end() && x->first.bucket == b.id; ++x) {
+    if (any_of(x->second, is_vacated)) // The status of that member explains it.
+      continue;
+    ++waiting;
+    for (auto node : known.owners_of(x->first.partition, copies{b.n}))
+      if (!contains(x->second, node))
+        awaited.insert(known.find(node)->name);
+  }
+  if (awaited.empty())
+    return {};
+  return "bucket " + b.name + " is not spread evenly yet: it moves " + number(waiting, "partition") + " to " +
+         joined({awaited.begin(), awaited.end()}) + " as soon as they are up and their disks have room";
+}
+
+} // namespace
 
 std::vector<std::string> uneven_load(const ring& known, const cluster_sizes& sizes, bool slots_by_owner) {
   constexpr double requests_per_second_min = 50, fair_shares_max = 1.5;
@@ -39,6 +64,8 @@ std::vector<std::string> uneven_data(const ring& known, const cluster_sizes& siz
       emptiest = &m;
   std::vector<std::string> notes;
   for (const auto& b : known.buckets) {
+    if (auto note = b.predecessor && !known.job ? note_on_kept_rows(known, b) : ""; !note.empty())
+      notes.push_back(std::move(note));
     auto size = sizes.buckets.find(b.id);
     if (!b.in_one_partition || known.job || known.sharding || emptiest == nullptr || size == sizes.buckets.end())
       continue;

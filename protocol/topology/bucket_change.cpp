@@ -52,6 +52,8 @@ std::string to_words(const set_bucket& x) { return "set bucket " + x.name + " to
 
 std::string to_words(const drop_bucket& x) { return "drop bucket " + x.name; }
 
-std::string to_words(const shard_bucket& x) { return "shard bucket " + x.name; }
+std::string to_words(const shard_bucket& x) {
+  return "shard bucket " + x.name + (x.partitions ? " into " + std::to_string(*x.partitions) + " partitions" : "");
+}
 
 } // namespace crema::protocol

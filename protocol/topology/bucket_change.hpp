@@ -47,6 +47,7 @@ struct drop_bucket {
 /// Turns a strong bucket in one partition into a sharded one, while it serves (sharding_job.hpp).
 struct shard_bucket {
   std::string name;
+  std::optional<uint32_t> partitions{};
 };
 
 std::string to_words(const create_bucket& x);

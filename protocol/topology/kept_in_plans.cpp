@@ -25,14 +25,24 @@ void refill_kept_row(std::vector<node_id>& row, size_t width, const bucket& b, c
   }
 }
 
+/// True if the plan changes nothing on which the row depends: its owners, their zones and groups, and the numbers.
+bool stays_valid(const std::vector<node_id>& row, const bucket& drafted, const ring& now, const topology_draft& draft) {
+  return draft.groups == now.groups && drafted.present() == numbers_to_be(now, *now.find_bucket(drafted.id)) &&
+         row.size() >= drafted.least_copies() && all_of(row, [&](node_id node) {
+           const auto* m = member_with_id(draft.members, node);
+           return m != nullptr && m->stays() && m->zone == now.find(node)->zone;
+         });
+}
+
 } // namespace
 
 kept_rows rows_kept_by_plan(const ring& now, const topology_draft& draft, const ring_table& next) {
   kept_rows result;
   for (const auto& [vnode, running] : now.joint() ? now.kept_beside : now.kept) {
-    auto b = std::find_if(draft.buckets.begin(), draft.buckets.end(),
-                          [id = vnode.bucket](const bucket& x) { return x.id == id; });
-    if (b == draft.buckets.end() || b->n < running.size())
+    const auto* own = now.find_bucket(vnode.bucket);
+    auto id = own->stage == bucket_stage::filling ? *own->predecessor : own->id; // A target has its source's numbers.
+    const auto* b = first_where(draft.buckets, [id](const bucket& x) { return x.id == id; });
+    if (b == nullptr || b->n < running.size())
       continue;
     std::vector<node_id> row;
     auto has_vacated = false;
@@ -41,7 +51,7 @@ kept_rows rows_kept_by_plan(const ring& now, const topology_draft& draft, const 
         row.push_back(node);
         has_vacated = has_vacated || m->is_vacated();
       }
-    if (!has_vacated)
+    if (!has_vacated && !(own->predecessor && stays_valid(running, *b, now, draft)))
       continue;
     refill_kept_row(row, b->n == whole_group ? running.size() : b->n, *b, draft, next[vnode.partition]);
     result.emplace(vnode, std::move(row));

@@ -45,7 +45,11 @@ void restart_sharding(ring& after, std::string why) {
     return after.sharding.reset();
   if (!after.sharding->has_failed) // The operator has yet to remove that cause.
     after.sharding->note = std::move(why);
-  add_target(after, after.find_bucket(after.sharding->target)->shards);
+  auto old = after.sharding->target;
+  add_target(after, after.find_bucket(old)->shards);
+  for (auto* rows : {&after.kept, &after.kept_beside}) // The new target needs the same room.
+    for (auto x = rows->lower_bound({old, 0}); x != rows->end() && x->first.bucket == old; ++x)
+      rows->emplace(vnode_id{after.sharding->target, x->first.partition}, x->second);
 }
 
 /// Empty if the copy can go on.

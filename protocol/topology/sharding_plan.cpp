@@ -3,14 +3,14 @@
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "base/tunable.hpp"
-#include "protocol/link/disk_level.hpp"
 #include "protocol/ring/copysets.hpp"
+#include "protocol/ring/table_sections.hpp"
+#include "protocol/topology/shard_placement.hpp"
 #include "protocol/topology/sharding_job.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_moves.hpp"
-#include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
 
@@ -27,17 +27,22 @@ uint32_t shards_for(const ring& now) {
   return shards;
 }
 
-/// Deals the first rows evenly. A row that some bucket uses keeps its owners, so nothing has to be copied.
+/// Deals the rows of the job's target evenly. A row that some bucket uses keeps its owners, so nothing has to be
+/// copied.
 /// @returns the number of rows whose owners thereby depart from the even table.
 size_t deal_unused_rows(ring& after, const topology_draft& draft, uint32_t count, bool wants_copysets) {
   auto used = partitions_in_use(after);
   auto is_used = [&used](size_t p) { return std::binary_search(used.begin(), used.end(), p); };
   ring_table rows{after.owners.begin(), after.owners.begin() + count};
-  auto dealt = draft.deal(rows);
-  if (wants_copysets && draft.groups.empty())
-    if (auto divided = claim_copysets(rows, draft.staying(), draft.owners_per_partition);
-        has_fewer_peers(divided, dealt))
-      dealt = std::move(divided);
+  auto deal = [&](const ring_table& section) {
+    auto dealt = draft.deal(section);
+    if (wants_copysets && draft.groups.empty())
+      if (auto divided = claim_copysets(section, draft.staying(), draft.owners_per_partition);
+          has_fewer_peers(divided, dealt))
+        return divided;
+    return dealt;
+  };
+  auto dealt = deal_sections(after, rows, deal);
   size_t uneven = 0;
   for (size_t p = 0; p < count; ++p) {
     auto has_owners = [&](size_t q) {
@@ -59,11 +64,14 @@ size_t deal_unused_rows(ring& after, const topology_draft& draft, uint32_t count
   return uneven;
 }
 
-std::string obstacle_to_sharding(const ring& now, const bucket* source) {
+std::string obstacle_to_sharding(const ring& now, const bucket* source, uint32_t shards) {
   if (source == nullptr)
     return "there is no such bucket (allowed: one of " + joined(now.buckets, ", ", &bucket::name) + ")";
   if (!source->in_one_partition)
     return "it is sharded already (allowed: a strong bucket in one partition)";
+  if (shards < 2 || shards > now.partitions() || (shards & (shards - 1)) != 0)
+    return "it cannot have that number of partitions (allowed: a power of two from 2 to " +
+           std::to_string(now.partitions()) + ", which is the number of the cluster's partitions)";
   if (now.sharding)
     return "bucket " + now.find_bucket(now.sharding->source)->name +
            " is being sharded (allowed: one bucket at a time; see `crema ctl jobs --watch`)";
@@ -80,21 +88,26 @@ std::string obstacle_to_sharding(const ring& now, const bucket* source) {
 
 or_refused<topology_plan> plan_sharding(const ring& now, const shard_bucket& change, const planning& given) {
   auto found = std::find_if(now.buckets.begin(), now.buckets.end(), [&](auto& b) { return b.name == change.name; });
-  if (auto why = obstacle_to_sharding(now, found != now.buckets.end() ? &*found : nullptr); !why.empty())
+  auto shards = change.partitions.value_or(shards_for(now));
+  if (auto why = obstacle_to_sharding(now, found != now.buckets.end() ? &*found : nullptr, shards); !why.empty())
     return refused{to_words(change) + ": " + why};
   auto drafted = draft_topology(now, {});
   if (auto* no = std::get_if<refused>(&drafted))
     return *no;
-  auto shards = shards_for(now);
   topology_plan plan;
   plan.after = now;
   plan.after.epoch = now.epoch + 1;
-  auto uneven = deal_unused_rows(plan.after, std::get<topology_draft>(drafted), shards, given.wants_copysets);
   begin_sharding(plan.after, found->id, shards);
+  auto uneven = deal_unused_rows(plan.after, std::get<topology_draft>(drafted), shards, given.wants_copysets);
   learn_directories(plan.after.members, given.directories);
   if (plan.after.origin == 0)
     plan.after.origin = given.origin;
   plan.after = as_next_epoch(now, std::move(plan.after));
+  auto placed = place_shards(plan.after, given);
+  if (auto* no = std::get_if<refused>(&placed))
+    return *no;
+  auto& placement = std::get<shard_placement>(placed);
+  plan.after.kept.merge(placement.kept);
   plan.nodes = shares(now, owners_in_use(now), owners_in_use(plan.after), plan.after.members);
   plan.warnings = {
       "bucket " + change.name + " gets " + number(shards, "partition") +
@@ -109,37 +122,11 @@ or_refused<topology_plan> plan_sharding(const ring& now, const shard_bucket& cha
   if (8 * uneven > shards)
     plan.warnings.emplace_back("other buckets keep its partitions from being spread evenly: `crema ctl plan rebalance` "
                                "and `crema ctl commit` correct that afterwards");
+  if (shards < now.members.size())
+    plan.warnings.push_back("the cluster has " + number(now.members.size(), "node") +
+                            ", so some will be the primary of none of its partitions");
+  plan.warnings.insert(plan.warnings.end(), placement.warnings.begin(), placement.warnings.end());
   return plan;
-}
-
-std::string lack_of_room_for_shards(const ring& after, const bytes_by_vnode& bytes,
-                                    const std::map<node_id, node_usage>& usage, const disk_view& disks,
-                                    uint64_t reserve) {
-  const auto& source = *after.find_bucket(after.sharding->source);
-  const auto& target = *after.find_bucket(after.sharding->target);
-  auto size = bytes.find(strong_vnodes(after, source).front());
-  std::map<node_id, uint64_t> needs;
-  for (auto vnode : strong_vnodes(after, target))
-    for (auto node : owners_to_be(after, vnode))
-      needs[node] += size != bytes.end() ? size->second / target.shards : 0;
-  auto refusal = [&](node_id node, const std::string& disk) {
-    return to_words(shard_bucket{source.name}) + ": " + after.find(node)->name + " needs about " +
-           bytes_in_words(needs[node]) + " for its share of a second copy, and its disk " + disk +
-           " (allowed: after adding disk space or nodes, or deleting keys)";
-  };
-  for (auto& [node, needed] : needs) {
-    needed += needed / 10;                         // Partitions differ in size.
-    if (disks.level_of(node) != disk_level::ample) // Each node applies its own reserve to its level.
-      return refusal(node, "is nearly full");
-  }
-  for (auto [node, needed] : needs) {
-    auto told = usage.find(node);
-    if (told == usage.end() || told->second.disk_free == 0)
-      continue;
-    if (auto room = bytes_until_low(told->second.disk_free, reserve, told->second.stored + needed); room < needed)
-      return refusal(node, "has room for " + bytes_in_words(room));
-  }
-  return {};
 }
 
 } // namespace crema::protocol

@@ -350,7 +350,7 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   if (auto lost = kept_rows_lost(now, draft.members); lost > 0) {
     plan.lost = std::max(plan.lost, lost);
     plan.warnings.push_back(number(lost, "partition") +
-                            " that could not be vacated: all owners are gone, and what only they had is lost");
+                            " that could not move yet: all owners are gone, and what only they had is lost");
   }
   plan.take(losses_without(now, gone_members(draft.members), given.doubts));
 

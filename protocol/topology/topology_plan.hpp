@@ -31,6 +31,8 @@ struct planning {
   topology_state state{};                  ///< Who knows the present epoch.
   bool wants_copysets = false;             ///< See ring/copysets.hpp.
   member_doubts doubts{};                  ///< For plans that give members up.
+  /// The bytes that each member can take before its disk is low. A member without an entry has no known limit.
+  std::map<node_id, uint64_t> room{};
 };
 
 /// Copies from one node to another.

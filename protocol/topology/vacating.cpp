@@ -17,12 +17,12 @@ namespace crema::protocol {
 
 namespace {
 
-constexpr const char* words_of_restoring = "restore the copies that could not move";
+constexpr const char* words_of_late_moves = "move the copies that had to wait";
 
 std::string verb_of(const std::string& words) { return words.substr(0, words.find(' ')); }
 
 bool is_step_of_vacating(const std::string& words) {
-  return verb_of(words) == "vacate" || verb_of(words) == "return" || words == words_of_restoring;
+  return verb_of(words) == "vacate" || verb_of(words) == "return" || words == words_of_late_moves;
 }
 
 /// A joining member that is up counts, because it gets its vote in the same change.
@@ -230,7 +230,7 @@ private:
     after.next = std::move(table);
     after.kept_beside = std::move(moves.kept);
     if (words.empty())
-      words.emplace_back(words_of_restoring);
+      words.emplace_back(words_of_late_moves);
     for (const auto& x : words)
       if (std::count(after.job->changes.begin(), after.job->changes.end(), x) == 0)
         after.job->changes.push_back(x);
@@ -263,7 +263,7 @@ private:
     return given;
   }
 
-  uint64_t room_of(node_id node) const { return facts_.room.count(node) > 0 ? facts_.room.at(node) : UINT64_MAX; }
+  uint64_t room_of(node_id node) const { return value_or(facts_.plan.room, node, UINT64_MAX); }
 
   std::string obstacle_in_members(const ring& after, bool takes_votes) const {
     if (takes_votes && !has_enough_voters(after, facts_.seen))

@@ -20,8 +20,6 @@ struct vacating_facts {
   attendance seen;
   /// In epoch 1 with vacating on: the members whose data directory is not the one that this node first saw.
   std::set<node_id> with_new_disks{};
-  /// The bytes that each member can take before its disk is low. A member without an entry has no known limit.
-  std::map<node_id, uint64_t> room{};
   std::string too_old{};           ///< Names the members whose release cannot read a vacated state.
   std::string too_old_for_parts{}; ///< Likewise for kept rows and returned members.
   planning plan{};
@@ -46,7 +44,7 @@ vacating_outlook plan_vacating(const ring& now, const vacating_facts& facts);
 
 /// False if the job under way has begun by itself, or if there is none.
 bool has_change_of_operator(const ring& now);
-/// True while copies wait for their move, or are moving because of a vacating or a return.
+/// True while copies wait for their move, or are moving because of a vacating, a return or a sharding.
 bool has_open_moves(const ring& now);
 
 } // namespace crema::protocol

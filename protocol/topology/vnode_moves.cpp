@@ -42,7 +42,7 @@ public:
   std::pair<owner_row, std::string> choose(const owner_row& wanted) const {
     if (auto row = absent_new_owners())
       return {*row, lack_of_copies};
-    auto why = obstacle_to(wanted);
+    auto why = awaits_room(wanted) ? "has a partition that waits for room" : obstacle_to(wanted);
     if (why.empty())
       return {wanted, why};
     auto refilled = with_takers(wanted, why);
@@ -54,6 +54,14 @@ public:
 
 private:
   static constexpr const char* lack_of_copies = "has no other copy of a partition";
+
+  /// The room of a disk does not yet show the data that a sharding job or a move under way will bring. So a partition
+  /// that was placed by room (shard_placement.hpp) follows the table only when neither is running.
+  bool awaits_room(const owner_row& wanted) const {
+    const auto& kept = ring_.joint() ? ring_.kept_beside : ring_.kept;
+    return bucket_.predecessor && (bucket_.stage == bucket_stage::filling || ring_.joint()) &&
+           kept.count({bucket_.id, partition_}) > 0 && !have_same_nodes(running_, wanted);
+  }
 
   /// A strong partition drops its old owners before the change is complete. If its new ones are all absent then, it can
   /// neither go back nor on. @returns those owners in that case.
@@ -154,14 +162,11 @@ private:
         continue;
       std::vector<node_id> takers;
       for (const auto& entry : facts_.room)
-        if (!contains(row, entry.first) && may_replace(*ring_.find(entry.first), *ring_.find(holder)))
+        if (!contains(row, entry.first) && may_replace(ring_, numbers_, *ring_.find(entry.first), *ring_.find(holder)))
           takers.push_back(entry.first);
       auto merit = [&](node_id x) {
-        auto lacks = [&](std::string member::*what) {
-          return none_of(row, [&](node_id n) { return n != holder && ring_.find(n)->*what == ring_.find(x)->*what; });
-        };
         // The last part spreads the partitions over equal takers.
-        return std::tuple{has_room(x), lacks(&member::host), lacks(&member::zone), contains(wanted, x),
+        return std::tuple{has_room(x), stands_apart(ring_, row, holder, x), contains(wanted, x),
                           (to_index(x) + partition_) % ring_.members.size()};
       };
       auto best = std::max_element(takers.begin(), takers.end(), [&](auto a, auto b) { return merit(a) < merit(b); });
@@ -173,11 +178,6 @@ private:
         holder = *best;
     }
     return row;
-  }
-
-  bool may_replace(const member& taker, const member& holder) const {
-    return (numbers_.zones.n_per_zone == 0 || taker.zone == holder.zone) &&
-           ring_.group_of(taker.id) == ring_.group_of(holder.id);
   }
 
   std::string lack_of_takers(const member& holder) const {
@@ -227,6 +227,17 @@ vnode_moves choose_moves(const ring& x, const ring_table& table, move_facts fact
       for (auto partition : partitions_in_use(x, b))
         choose_move(x, b, partition, table[partition], value_or(bytes, {b.id, partition}, 0), facts, out);
   return out;
+}
+
+bool may_replace(const ring& x, const quorums& numbers, const member& taker, const member& holder) {
+  return (numbers.zones.n_per_zone == 0 || taker.zone == holder.zone) && x.group_of(taker.id) == x.group_of(holder.id);
+}
+
+std::pair<bool, bool> stands_apart(const ring& x, const owner_row& row, node_id holder, node_id taker) {
+  auto lacks = [&](std::string member::*what) {
+    return none_of(row, [&](node_id n) { return n != holder && x.find(n)->*what == x.find(taker)->*what; });
+  };
+  return {lacks(&member::host), lacks(&member::zone)};
 }
 
 } // namespace crema::protocol

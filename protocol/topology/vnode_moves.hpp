@@ -32,4 +32,10 @@ struct vnode_moves {
 /// @param x the present tables, with the members as they are to be. @pre it has no table of former owners.
 vnode_moves choose_moves(const ring& x, const ring_table& table, move_facts facts, const bytes_by_vnode& bytes);
 
+/// True if a vnode with these numbers stays in its group, and in the zones that it is promised, with `taker` in place
+/// of `holder`.
+bool may_replace(const ring& x, const quorums& numbers, const member& taker, const member& holder);
+/// Whether `taker`, in place of `holder`, would be the row's only owner on its host, and its only one in its zone.
+std::pair<bool, bool> stands_apart(const ring& x, const std::vector<node_id>& row, node_id holder, node_id taker);
+
 } // namespace crema::protocol

@@ -1,7 +1,6 @@
 #include "protocol/topology/sharding_job.hpp"
 
 #include "protocol/sizes/uneven_load.hpp"
-#include "protocol/topology/sharding_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
 #include "tests/protocol/topology_life.hpp"
 
@@ -37,8 +36,8 @@ protected:
       enter(allowed(settle_change(allowed(complete_change(now)))));
   }
 
-  void begin(const std::string& db = "0") {
-    change(shard_bucket{db});
+  void begin(const std::string& db = "0", std::optional<uint32_t> partitions = {}) {
+    change(shard_bucket{db, partitions});
     enter(deal_roles(now).value());
   }
 
@@ -49,9 +48,9 @@ protected:
     enter(with_roles(now, {{vnode, strong::roles_without_primary(roles, roles.in_sync).value()}}).value());
   }
 
-  /// The difference between the members with the most and the fewest copies of the first 32 partitions.
-  size_t unevenness() const {
-    auto counts = owned({now.owners.begin(), now.owners.begin() + 32}, 3);
+  /// The difference between the members with the most and the fewest copies of the first partitions.
+  size_t unevenness(uint32_t partitions = 32) const {
+    auto counts = owned({now.owners.begin(), now.owners.begin() + partitions}, 3);
     std::set<size_t> all;
     for (const auto& m : now.members)
       all.insert(counts[m.id]);
@@ -136,25 +135,40 @@ TEST_F(ShardingJob, SpreadsItsPartitionsWithoutMovingOtherDbsAndKeepsThemSpread)
   }
 }
 
+TEST_F(ShardingJob, EachDbGetsTheNumberOfPartitionsThatWasChosen) {
+  const std::map<bucket_id, uint32_t> chosen{{0, 8}, {1, 256}, {2, 2}, {3, 64}};
+  for (auto [db, count] : chosen) {
+    begin(std::to_string(db), count);
+    enter(take_sharding_step(now, {step_kind::restart, db, "why"}).value());
+    enter(take_sharding_step(now, {step_kind::switch_over, db}).value());
+  }
+  EXPECT_TRUE(now.is_readable_by(first_with_sharding_jobs));
+  change(join_node{node_named(30)});
+  size_t sections = 0;
+  for (uint32_t count : {2, 8, 64, 256})
+    EXPECT_LE(unevenness(count), ++sections);
+  for (auto [db, count] : chosen)
+    EXPECT_EQ(strong_vnodes(now, *now.successor_of(db)).size(), count);
+}
+
+TEST_F(ShardingJob, WarnsOfFewerPartitionsThanMembers) {
+  auto last_warning = [this](uint32_t count) {
+    return allowed(plan_topology(now, {shard_bucket{"0", count}}, {})).warnings.back();
+  };
+  EXPECT_NE(last_warning(4).find("has 5 nodes"), std::string::npos);
+  EXPECT_EQ(last_warning(8).find("has 5 nodes"), std::string::npos);
+}
+
 TEST_F(ShardingJob, IsRefusedWithTheReason) {
   auto why = [this](const std::vector<topology_change>& changes) {
     return why_refused(plan_topology(now, changes, {}));
   };
   EXPECT_NE(why({shard_bucket{"16"}}).find("no such bucket"), std::string::npos);
   EXPECT_NE(why({shard_bucket{"0"}, rebalance{}}).find("cannot be combined"), std::string::npos);
+  for (uint32_t count : {0, 1, 48, 512})
+    EXPECT_NE(why({shard_bucket{"0", count}}).find("a power of two from 2 to 256"), std::string::npos) << count;
   begin();
   EXPECT_NE(why({shard_bucket{"1"}}).find("db0 is being sharded"), std::string::npos);
-  bytes_by_vnode bytes{{strong_vnodes(now, now.buckets[0]).front(), 32'000'000}};
-  EXPECT_EQ(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, {}, 1'000'000), "");
-  EXPECT_NE(lack_of_room_for_shards(now, bytes, {{node_id{1}, {0, 30'000'000}}}, {}, 6'000'000).find("needs about"),
-            std::string::npos);
-  struct : disk_view {
-    disk_level level_of(node_id node) const override {
-      return node == node_id{1} ? disk_level::low : disk_level::ample;
-    }
-  } const one_is_low{};
-  EXPECT_NE(lack_of_room_for_shards(now, {}, {}, one_is_low, 0).find(now.find(node_id{1})->name + " needs about"),
-            std::string::npos);
   take(step_kind::switch_over);
   EXPECT_NE(why({shard_bucket{"0"}}).find("sharded already"), std::string::npos);
 }

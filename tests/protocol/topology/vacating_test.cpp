@@ -194,7 +194,7 @@ TEST(Vacating, NamesTheObstacleIfNoCopyCanMove) {
   cluster full{4};
   full.facts.plan.bytes = equal_sizes(64, 100);
   for (uint32_t node : {0, 1, 2})
-    full.facts.room[node_id{node}] = 100;
+    full.facts.plan.room[node_id{node}] = 100;
   full.expect_guard(3, "too little room");
   cluster paused{5};
   paused.adopt(allowed(plan_topology(paused.now, {set_weight{"n1", 2}}, {})).after);
@@ -282,11 +282,11 @@ TEST(Vacating, TakesNoStrongReplicaFromAMemberThatIsBackWhileAnotherOneIsDown) {
 TEST(Vacating, MovesWhatFitsOnTheDisksAndTheRestLater) {
   cluster c{4};
   c.facts.plan.bytes = equal_sizes(64, 100);
-  c.facts.room[node_id{1}] = 0;
+  c.facts.plan.room[node_id{1}] = 0;
   c.vacate(3);
   EXPECT_EQ(c.owned(0, 3).size(), 16U);
   EXPECT_FALSE(c.pass(20));
-  c.facts.room.clear();
+  c.facts.plan.room.clear();
   ASSERT_TRUE(c.pass(1));
   c.finish();
   EXPECT_EQ(c.live_copies(0), 3U);
@@ -300,7 +300,7 @@ TEST(Vacating, GivesUpTheMovesToADiskThatBecomesFull) {
   ASSERT_TRUE(c.pass(7));
   auto before = c.owned(0, 1);
   c.facts.full = {node_id{1}};
-  c.facts.room[node_id{1}] = 0;
+  c.facts.plan.room[node_id{1}] = 0;
   ASSERT_TRUE(c.pass(1));
   c.finish();
   EXPECT_EQ(c.owned(0, 1), before);
