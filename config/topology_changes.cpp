@@ -153,10 +153,19 @@ void read_fields(object_reader& reader, protocol::create_bucket& change) {
   change.settings = read_bucket_settings(reader);
 }
 
-void read_fields(object_reader& reader, protocol::set_bucket& change) {
+void required_name_or_db(object_reader& reader, std::string& target) {
   reader.require("name", "the name or db of a bucket");
   if (const auto* name = reader.any("name"))
-    change.name = read_name_or_db(*name, reader.path_of("name"), reader.problems());
+    target = read_name_or_db(*name, reader.path_of("name"), reader.problems());
+}
+
+void read_fields(object_reader& reader, protocol::shard_bucket& change) {
+  required_name_or_db(reader, change.name);
+  reader.integer("partitions", change.partitions, 2, 16384, "a power of two");
+}
+
+void read_fields(object_reader& reader, protocol::set_bucket& change) {
+  required_name_or_db(reader, change.name);
   for (const auto* fixed : {"mode", "conflict", "db", "transactions"})
     if (reader.any(fixed) != nullptr)
       reader.report(fixed, "cannot be changed", "only when the bucket is created");
@@ -171,6 +180,11 @@ topology_change read_object(const json& value, const std::string& path, problems
   read_fields(reader, change);
   reader.report_unknown();
   return change;
+}
+
+topology_change read_shard_bucket(const json& value, const std::string& path, problems& found) {
+  using protocol::shard_bucket;
+  return (value.is_object() ? read_object<shard_bucket> : read_bucket_name<shard_bucket>)(value, path, found);
 }
 
 struct change_kind {
@@ -189,7 +203,7 @@ constexpr change_kind kinds[] = {{"join", read_join},
                                  {"create-bucket", read_object<protocol::create_bucket>},
                                  {"set-bucket", read_object<protocol::set_bucket>},
                                  {"drop-bucket", read_bucket_name<protocol::drop_bucket>},
-                                 {"shard-bucket", read_bucket_name<protocol::shard_bucket>}};
+                                 {"shard-bucket", read_shard_bucket}};
 
 void read_change(const json& value, const std::string& path, std::vector<topology_change>& changes, problems& found) {
   object_reader reader{value, path, found};

@@ -96,6 +96,11 @@ std::optional<json> bucket_of(const arguments& words) {
   return bucket;
 }
 
+/// Older releases understand only the name.
+std::optional<json> name_or_bucket_of(const arguments& words) {
+  return words.size() == 1 ? one_name(words) : bucket_of(words);
+}
+
 std::optional<json> nothing_more(const arguments& words) {
   return words.empty() ? std::optional<json>{true} : std::nullopt;
 }
@@ -118,7 +123,7 @@ constexpr word_kind word_kinds[] = {
     {"create-bucket", "create-bucket NAME [FIELD=VALUE]...", bucket_of},
     {"set-bucket", "set-bucket NAME FIELD=VALUE...", bucket_of},
     {"drop-bucket", "drop-bucket NAME", one_name},
-    {"shard-bucket", "shard-bucket NAME", one_name}};
+    {"shard-bucket", "shard-bucket NAME [partitions=NUMBER]", name_or_bucket_of}};
 
 protocol::or_refused<json> one_change(const arguments& words) {
   if (words.empty())

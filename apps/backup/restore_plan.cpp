@@ -129,7 +129,7 @@ class planning {
 public:
   planning(const backup_point& point, const json& topology, const json& status, const restore_choice& chosen)
       : point_(point), chosen_(chosen), members_(members_with_zones(topology)), nodes_(count_nodes(topology)),
-        has_groups_(config::size_in(topology, "groups") > 0) {
+        partitions_(number_in(status, "partitions")), has_groups_(config::size_in(topology, "groups") > 0) {
     for (const auto& b : list_in(topology, "buckets")) {
       there_.push_back({config::configured_bucket(b), false, 0, 0, {}});
       if (b.contains("shared_budget")) { // A backup lists it among the settings of each db.
@@ -168,7 +168,8 @@ private:
     auto name = there.name();
     auto lacks_shards =
         text_in(saved.settings, "transactions") == "slot" && text_in(there.settings, "transactions") == "bucket";
-    auto shards = lacks_shards && name == saved.name() && empty_.count(name) > 0 && nodes_ > 1;
+    auto can_shard = lacks_shards && name == saved.name() && empty_.count(name) > 0 && nodes_ > 1;
+    auto shards = can_shard ? std::min(saved.partitions != 0 ? saved.partitions : point_.partitions, partitions_) : 0;
     auto settings = saved.settings;
     if (lacks_shards)
       for (const auto* field : {"transactions", "ordered_pipelines"})
@@ -182,8 +183,8 @@ private:
     auto note = differences(settings, there.settings);
     if (lacks_shards)
       note += (note.empty() ? "" : "; ") +
-              (shards ? "it is sharded first, as it was in the backup"
-                      : "it was sharded, and stays in one partition until 'crema ctl bucket shard " + name + "'");
+              (can_shard ? "it is sharded first, as it was in the backup"
+                         : "it was sharded, and stays in one partition until 'crema ctl bucket shard " + name + "'");
     auto db = number_in(there.settings, "db");
     if (auto before = number_in(saved.settings, "db"); db != before && name == saved.name())
       note += fmt::format("{}it is db {} here, and was db {}", note.empty() ? "" : "; ", db, before);
@@ -234,7 +235,7 @@ private:
   const backup_point& point_;
   const restore_choice& chosen_;
   std::vector<protocol::member> members_;
-  uint64_t nodes_;
+  uint64_t nodes_, partitions_;
   bool has_groups_;
   std::vector<saved_bucket> there_;
   std::set<uint64_t> dbs_;      ///< The db numbers in use.

@@ -18,7 +18,7 @@ struct restore_step {
   nlohmann::json create;      ///< What create-bucket takes; null: the bucket is there.
   std::string note;           ///< What is not as it was; empty: nothing.
   uint64_t db = 0;            ///< The bucket's number in the cluster.
-  bool shards = false;        ///< The bucket is sharded before it gets its keys.
+  uint64_t shards = 0;        ///< Not 0: the bucket is sharded into so many partitions before it gets its keys.
   uint64_t extra_keys = 0;    ///< The keys that --exact removes, once they are counted.
   uint64_t absent_budget = 0; ///< The maxmemory in the backup, if the bucket is there and has none.
 

@@ -249,7 +249,7 @@ bool restore_run::has_room() {
   for (const auto& step : plan_.steps) {
     if (!step.create.is_null())
       room_.add_bucket(step.create);
-    if (step.shards)
+    if (step.shards != 0)
       room_.set_sharded(step.into, true);
     if (o_.exact)
       room_.expect(step.into, data_volume{});
@@ -332,10 +332,17 @@ bool restore_run::announce(const std::string& state) {
 /// A cluster that cannot shard now, as during an upgrade, still gets the keys if they fit one partition.
 bool restore_run::shard_buckets() {
   for (auto& step : plan_.steps) {
+    if (step.shards == 0)
+      continue;
     auto order = at_nodes_;
-    order.changes = {step.into};
+    order.changes = {step.into, fmt::format("partitions={}", step.shards)};
     order.yes = order.wait = true;
-    if (!step.shards || shard_bucket(order) == exit_ok)
+    auto code = shard_bucket(order);
+    if (code == exit_usage) { // A node of an older release chooses the number itself.
+      order.changes.pop_back();
+      code = shard_bucket(order);
+    }
+    if (code == exit_ok)
       continue;
     room_.set_sharded(step.into, false);
     if (auto fits = room_.verdict(); !fits || interrupted())

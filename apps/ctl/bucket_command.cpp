@@ -177,9 +177,9 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"
       "n=group keeps a copy on every node of a partition's replica group, in a causal or strong bucket.\n"
       "n_per_zone=K in place of n keeps K copies in each zone, and allows r=local and w=local.\n"
-      "shard spreads a strong bucket in one partition over all nodes, while it serves. It cannot be undone. With "
-      "--wait,\n"
-      "the exit code is 0 when the bucket is sharded, and 1 if the job was cancelled or has failed.\n"
+      "shard spreads a strong bucket in one partition over all nodes, while it serves. It cannot be undone.\n"
+      "It takes partitions=NUMBER, a power of two up to the cluster's partitions (default: 32, or one for each node).\n"
+      "With --wait, the exit code is 0 when the bucket is sharded, and 1 if the job was cancelled or has failed.\n"
       "Examples:\n"
       "  crema ctl bucket create carts conflict=siblings\n"
       "  crema ctl bucket create feed mode=causal\n"
@@ -187,6 +187,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
       "  crema ctl bucket create cache mode=strong maxmemory=10gb maxmemory_policy=allkeys-lru\n"
       "  crema ctl bucket set carts n=5 w=4 r=2\n"
       "  crema ctl bucket shard 0 --yes --wait\n"
+      "  crema ctl bucket shard 0 partitions=128\n"
       "  crema ctl bucket drop carts");
 }
 

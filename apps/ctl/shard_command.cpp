@@ -112,8 +112,8 @@ private:
 };
 
 /// Waits a while for a change of members, such as the join of a node that has just been started.
-/// @returns nothing, and says why, if the plan is refused.
-std::optional<answer> plan_sharding_at(const address& node, const std::string& changes) {
+/// @returns nothing, and says why, if the plan is refused. `code` is then the exit code.
+std::optional<answer> plan_sharding_at(const address& node, const std::string& changes, int& code) {
   constexpr std::chrono::milliseconds between{250};
   constexpr std::chrono::seconds patience{15};
   auto end = std::chrono::steady_clock::now() + patience;
@@ -121,8 +121,13 @@ std::optional<answer> plan_sharding_at(const address& node, const std::string& c
     std::string why;
     if (auto planned = ask_at({node}, {"KV.TOPOLOGY", "PLAN", changes}, why, commit_timeout))
       return planned;
+    if (why.find("changes[0].shard-bucket") != std::string::npos) { // This release has accepted the same text.
+      code = misused("the node that was asked runs an older release, which cannot choose the number of partitions "
+                     "(allowed: the --address of an upgraded node, or no number)");
+      return std::nullopt;
+    }
     if (why.find("a change of members is under way") == std::string::npos || std::chrono::steady_clock::now() > end) {
-      failed(harmless(why));
+      code = failed(harmless(why));
       return std::nullopt;
     }
     if (!std::exchange(waits, true))
@@ -150,22 +155,27 @@ bool accepts_plan(const ctl_options& options, const answer& planned, const std::
 } // namespace
 
 int shard_bucket(const ctl_options& options) {
-  if (options.changes.size() != 1)
-    return misused("shard takes the name or db of one bucket, and no settings (crema ctl bucket --help)");
-  auto changes = changes_in_words({"shard-bucket", options.changes.front()});
+  if (options.changes.empty() || options.changes.size() > 2)
+    return misused("shard takes the name or db of one bucket, and partitions=NUMBER (crema ctl bucket --help)");
+  auto words = options.changes;
+  words.insert(words.begin(), "shard-bucket");
+  auto changes = changes_in_words(words);
   if (!changes)
     return exit_usage;
   auto shown = topology_order_at(options, {"SHOW"});
-  auto planned = shown ? plan_sharding_at(shown->from, *changes) : std::nullopt;
-  if (!planned)
+  if (!shown)
     return exit_failure;
+  int code = exit_failure;
+  auto planned = plan_sharding_at(shown->from, *changes, code);
+  if (!planned)
+    return code;
   auto name = text_in(bucket_called(shown->tree, options.changes.front()), "name");
   if (!accepts_plan(options, *planned, name))
     return exit_failure;
   auto same_node = options; // Only this node knows the plan.
   same_node.where = {shown->from};
   auto agreed = commit_at(same_node, text_in(planned->tree, "id"),
-                          [&] { return planned = plan_sharding_at(shown->from, *changes); });
+                          [&] { return planned = plan_sharding_at(shown->from, *changes, code); });
   if (!agreed || !planned)
     return exit_failure;
   auto epoch = number_in(agreed->tree, "epoch");

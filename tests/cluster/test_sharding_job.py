@@ -32,6 +32,8 @@ class Job(ShardingCase):
             self.assertIn(why, done.stderr)
         self.ctl(node, "bucket", "shard", code=2)
         self.ctl(node, "bucket", "shard", 0, "n=1", code=2)
+        for number, code in ("many", 2), (0, 2), (1, 2), (-4, 2), (1 << 32, 2), (6, 1), (1024, 1):
+            self.assertIn("a power of two", self.ctl(node, "bucket", "shard", 0, f"partitions={number}", "--yes", code=code))
         self.ctl(node, "bucket", "list", "--wait", code=2)
         self.assertIn("{tag}", json.dumps(json.loads(node.ctl("bucket", "shard", 0, "--json").stdout)["warnings"]))
         unasked = subprocess.run(self.words(node.cluster, "ctl", "bucket", "shard", 0), input="y\n", capture_output=True, text=True)
@@ -83,6 +85,50 @@ class Job(ShardingCase):
         self.ctl(node, "resume")
         self.assertIn("is sharded", self.ctl(node, "jobs", "--watch"))
         self.assertEqual(node.ask("DBSIZE"), 3001)
+
+    def outgrown(self, joining, **settings):
+        """Two nodes that hold db 0, on disks that are nearly full. -> the cluster, and the nodes that may join it."""
+        own_mounts(self)
+        cluster = self.cluster(2, start=False, buckets=[strong(0, 2), {"name": "plain", "db": 1, "n": 2}], partitions=64,
+                               storage={"reserve_mb": 8, "memtable_mb": 2}, **settings)
+        disks = [Disk(self, cluster.directory / f"disk-{node.name}", 300) for node in cluster]
+        for node, disk in zip(cluster, disks):
+            node.entry["data_dir"] = str(disk.path / "node")
+        cluster.write_config()
+        cluster.start()
+        self.add_ballast(cluster["n1"], 30)
+
+        def is_low(node, disk):
+            """Is repeated, because the node deletes files in the background."""
+            disk.resize(shutil.disk_usage(disk.path).used // 2**20 + 14)
+            return node.status()["counters"]["disk_level"] > 0
+        for node, disk in zip(cluster, disks):
+            wait_until(lambda: is_low(node, disk), SOON, f"the disk of {node.name} is nearly full")
+        return cluster, [cluster.newcomer(name, cluster["n1"]) for name in joining]
+
+    def join(self, node, newcomer):
+        newcomer.start()
+        wait_until(lambda: node.ctl("plan", "join", newcomer.name).returncode == 0, SOON, f"{newcomer.name} waits to join")
+        self.ctl(node, "commit")
+        self.ctl(node, "jobs", "--watch")
+
+    def test_a_db_that_has_outgrown_its_disks_is_sharded_by_the_step_that_the_refusal_names(self):
+        cluster, newcomers = self.outgrown(("n3", "n4"))
+        node = cluster["n1"]
+        wanted = content(node)
+        for newcomer, step in zip(newcomers, ("after adding 2 nodes with", "after adding 1 node with")):
+            wait_until(lambda: step in self.ctl(node, "bucket", "shard", 0, code=1), SOON, step)
+            self.join(node, newcomer)
+        self.assertIn("no room for a share of the second copy on n1, n2", self.ctl(node, "bucket", "shard", 0, "--yes", "--wait"))
+        wait_until(lambda: not (shown := topology(node))["kept"] and shown["phase"] == "stable", SOON, "the partitions are spread evenly")
+        self.assertNotIn("uneven_data", node.status())
+        self.assertTrue(content(node) == wanted)
+
+    def test_it_needs_the_newest_release_to_place_the_copy_by_room(self):
+        cluster, newcomers = self.outgrown(("n3", "n4"), peers={"message_version": 31})
+        for newcomer in newcomers:
+            self.join(cluster["n1"], newcomer)
+        self.assertRegex(self.ctl(cluster["n1"], "bucket", "shard", 0, "--yes", code=1), "a disk lacks room .*has been upgraded")
 
     def test_a_node_joins_during_the_job(self):
         cluster = self.unsharded(sync=SLOW_COPIES)

@@ -6,9 +6,9 @@ import signal
 import subprocess
 
 from harness import wait_until
-from imports import Importer, Redis, Writers, checked, content, every_type
+from imports import Importer, Redis, Writers, checked, content, every_type, strong
 from serve import Served
-from shard_case import SOON, ShardingCase
+from shard_case import SOON, ShardingCase, bucket_of
 
 KEYS = 2500  # Some pages of a scan.
 
@@ -51,6 +51,26 @@ class Tools(ShardingCase):
             target = fresh.add(*options).start().wait_ready()
             self.crema(fresh, "restore", directory, "--bucket", 0, "--into", 0)
             self.assertTrue(content(target) == states[-1], options)
+
+    def test_the_tools_follow_the_chosen_number_of_partitions(self):
+        cluster = self.unsharded()
+        node, directory = cluster["n1"], cluster.directory / "backups"
+        self.fill(node, KEYS)
+        self.assertEqual(node.ask("CONFIG", "SET", "cluster-clients", "owners"), "OK")
+        wanted = content(node)
+        self.assertIn("is sharded: 64 partitions", self.ctl(node, "bucket", "shard", 0, "partitions=64", "--yes", "--wait"))
+        self.assertIn("is sharded: 2 partitions", self.ctl(node, "bucket", "shard", 1, "partitions=2", "--yes", "--wait"))
+        self.assertEqual([bucket_of(node, db)["partitions"] for db in (0, 1)], [64, 2])
+        slots = node.ask("CLUSTER", "SLOTS")
+        self.assertEqual((sum(last + 1 - first for first, last, *_ in slots), len({x[2][1] for x in slots})), (16384, 3))
+        self.crema(cluster, "backup", directory)
+        self.check_restores(cluster, wanted, directory)
+        for partitions, restored in (256, [64, 2]), (8, [8, 2]):
+            fresh = self.cluster(2, buckets=[strong(0, 2), strong(1, 2)], partitions=partitions)
+            wait_until(lambda: all(x.get("exact") for x in fresh["n1"].status()["buckets"]), SOON, "the buckets are known to be empty")
+            self.crema(fresh, "restore", directory)
+            self.assertEqual([bucket_of(fresh["n1"], db)["partitions"] for db in (0, 1)], restored)
+            self.assertTrue(content(fresh["n1"]) == wanted)
 
     def test_running_backups_and_dumps_are_complete(self):
         cluster, node = self.filled()

@@ -79,6 +79,8 @@ TEST(TopologyChanges, EveryKindIsUnderstood) {
   EXPECT_EQ(set.settings.n, 5U);
   EXPECT_FALSE(set.settings.r || set.settings.w || set.settings.sloppy || set.settings.durability);
   EXPECT_EQ(only<protocol::drop_bucket>(R"([{"drop-bucket": "carts"}])").name, "carts");
+  EXPECT_EQ(to_words(only<protocol::shard_bucket>(R"([{"shard-bucket": {"name": 0, "partitions": 64}}])")),
+            "shard bucket 0 into 64 partitions");
   EXPECT_EQ(parsed(R"([{"join": "n5"}, {"leave": "n2"}])").size(), 2U);
 }
 
@@ -196,6 +198,9 @@ TEST(TopologyWords, SayWhatTheJsonSays) {
             json(R"([{"create-bucket": {"name": "carts", "n": 3, "sloppy": false, "conflict": "siblings"}}])"));
   EXPECT_EQ(from_words({"set-bucket", "carts", "w=2"}), json(R"([{"set-bucket": {"name": "carts", "w": 2}}])"));
   EXPECT_EQ(from_words({"drop-bucket", "carts"}), json(R"([{"drop-bucket": "carts"}])"));
+  EXPECT_EQ(from_words({"shard-bucket", "carts"}), json(R"([{"shard-bucket": "carts"}])"));
+  EXPECT_EQ(from_words({"shard-bucket", "carts", "partitions=64"}),
+            json(R"([{"shard-bucket": {"name": "carts", "partitions": 64}}])"));
 }
 
 TEST(TopologyWords, ThatAreNotUnderstoodAreAnsweredWithTheUsage) {
