@@ -1,7 +1,6 @@
 #include "storage/background_reads.hpp"
 
 #include "base/listed_range.hpp"
-#include "storage/table_files.hpp"
 
 namespace crema::storage {
 
@@ -15,11 +14,18 @@ database_reader::visitor passing_over(size_t count) {
   };
 }
 
+std::shared_future<void> run_on(config::worker_pool& threads, std::function<void()> read) {
+  auto task = std::make_shared<std::packaged_task<void()>>(std::move(read));
+  std::shared_future<void> done = task->get_future();
+  threads.add([task] { (*task)(); });
+  return done;
+}
+
 } // namespace
 
 /// The blocks enter RocksDB's cache, because not every file system can read its own cache without waiting.
 std::shared_future<void> background_reads::preload(vnode_id vnode, const std::string& key, size_t count) {
-  return load([this, vnode, key, count]() mutable {
+  return run_on(loaders_, [this, vnode, key, count]() mutable {
     reader_.get({}, vnode, key);
     rocksdb::ReadOptions bounded;
     bounded.max_skippable_internal_keys = gap_entries;
@@ -29,16 +35,56 @@ std::shared_future<void> background_reads::preload(vnode_id vnode, const std::st
 }
 
 std::shared_future<void> background_reads::preload_span(vnode_id vnode, const key_span& keys, size_t count) {
-  return load([this, vnode, keys, count] { // The read that follows reports any error.
+  return run_on(loaders_, [this, vnode, keys, count] { // The read that follows reports any error.
     static_cast<void>(reader_.scan_span(vnode, keys, passing_over(count)).ok());
   });
+}
+
+/// Most cold keys lack one block, so waiting for it spares the lookup of a preload. A key that misses again may have
+/// operands in many files, and is preloaded.
+std::optional<store::read_result> background_reads::get_or_load(vnode_id vnode, std::string_view key,
+                                                                std::shared_future<void>& loading) {
+  read_scope at_once{false};
+  if (auto found = reader_.get(without_caching(), vnode, key); !at_once.gave_up())
+    return found;
+  auto& block = at_once.missed();
+  loading = block && !misses_again(vnode, key) ? await_block(std::move(*block)) : preload(vnode, std::string{key}, 1);
+  return std::nullopt;
+}
+
+bool background_reads::misses_again(vnode_id vnode, std::string_view key) {
+  auto hash = std::hash<std::string_view>{}(key) + (size_t{vnode.bucket} << 16) + vnode.partition;
+  auto& last = missed_keys_.at(hash % missed_keys_.size());
+  auto is_known = last.load(std::memory_order_relaxed) == hash;
+  last.store(is_known ? 0 : hash, std::memory_order_relaxed);
+  return is_known;
+}
+
+/// One thread waits for all blocks that were missed during its previous round. The disk reads them at the same time,
+/// and the thread sleeps only for those that have not arrived yet.
+std::shared_future<void> background_reads::await_block(missed_block block) {
+  constexpr size_t blocks_max = 4096; // A further key misses again after the round.
+  std::lock_guard lock{mutex_};
+  if (next_blocks_.empty())
+    next_round_ = run_on(waiter_, [this] {
+      std::unique_lock taking{mutex_};
+      auto blocks = std::exchange(next_blocks_, {});
+      taking.unlock();
+      for (const auto& x : blocks)
+        x.request();
+      for (const auto& x : blocks)
+        x.await();
+    });
+  if (next_blocks_.size() < blocks_max)
+    next_blocks_.push_back(std::move(block));
+  return next_round_;
 }
 
 store::peek_result background_reads::peek(vnode_id vnode, std::string_view key) {
   read_scope at_once{false, store::peeked_bytes_max};
   if (auto found = reader_.get(without_caching(), vnode, key); !at_once.gave_up())
     return {std::move(found.object).value_or("")};
-  return {{}, load([this, vnode, name = std::string{key}] {
+  return {{}, run_on(loaders_, [this, vnode, name = std::string{key}] {
             read_scope unless_large{true, store::peeked_bytes_max};
             reader_.get({}, vnode, name);
           })};
@@ -56,13 +102,6 @@ std::vector<store::read_result> background_reads::get_many(const std::vector<sto
       cold.push_back(i);
   readers_.run_all(cold.size(), [&](size_t i) { result[cold[i]] = get(cold[i]); });
   return result;
-}
-
-std::shared_future<void> background_reads::load(std::function<void()> read) {
-  auto task = std::make_shared<std::packaged_task<void()>>(std::move(read));
-  std::shared_future<void> loaded = task->get_future();
-  loaders_.add([task] { (*task)(); });
-  return loaded;
 }
 
 } // namespace crema::storage

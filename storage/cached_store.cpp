@@ -354,17 +354,21 @@ void cached_store::note_size(std::string_view key, std::string_view object) {
     large_.erase(object_cache::hash(key));
 }
 
-std::optional<store::read_result> cached_store::try_get(vnode_id vnode, std::string_view key) {
-  return find(vnode, key, false);
+std::optional<store::read_result> cached_store::try_get(vnode_id vnode, std::string_view key,
+                                                        std::shared_future<void>* loading) {
+  return find(vnode, key, false, loading);
 }
 
-std::optional<store::read_result> cached_store::find(vnode_id vnode, std::string_view key, bool may_wait) {
+std::optional<store::read_result> cached_store::find(vnode_id vnode, std::string_view key, bool may_wait,
+                                                     std::shared_future<void>* loading) {
   keys_.write(key_, vnode, key);
   if (const auto* entry = cache_.find(key_)) {
     ++hits_;
     return store::read_result{entry->object().empty() ? std::nullopt : std::optional<std::string>{entry->object()}, {}};
   }
-  auto found = may_wait ? below_->get(vnode, key) : below_->try_get(vnode, key);
+  auto found = may_wait             ? below_->get(vnode, key)
+               : loading != nullptr ? below_->get_or_load(vnode, key, *loading)
+                                    : below_->try_get(vnode, key);
   if (!found)
     return found;
   ++misses_;

@@ -57,7 +57,9 @@ public:
             const std::function<bool(size_t i)>& spares = {}, std::vector<size_t>* cold = nullptr);
   store::read_result get(vnode_id vnode, std::string_view key);
   /// Like get(), but returns nothing if the read would have to wait for the disk.
-  std::optional<store::read_result> try_get(vnode_id vnode, std::string_view key);
+  /// @param loading if given, it is set as by store::get_or_load().
+  std::optional<store::read_result> try_get(vnode_id vnode, std::string_view key,
+                                            std::shared_future<void>* loading = nullptr);
   /// Like get() and try_get(), but they also see the batch's update() calls.
   store::read_result latest(vnode_id vnode, std::string_view key);
   std::optional<store::read_result> try_latest(vnode_id vnode, std::string_view key);
@@ -83,7 +85,8 @@ private:
   /// for once seldom drives anything out.
   static constexpr uint64_t admitted_every = 7;
 
-  std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait);
+  std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait,
+                                         std::shared_future<void>* loading = nullptr);
   std::optional<store::read_result> find_latest(vnode_id vnode, std::string_view key, bool may_wait);
   void note_size(std::string_view key, std::string_view object);
 

@@ -101,6 +101,10 @@ public:
   std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const override {
     return reader_.try_get(vnode, key);
   }
+  std::optional<read_result> get_or_load(vnode_id vnode, std::string_view key,
+                                         std::shared_future<void>& loading) override {
+    return loads_.get_or_load(vnode, key, loading);
+  }
   std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count) override {
     return loads_.preload(vnode, key, count);
   }

@@ -29,6 +29,14 @@ std::shared_future<void> store::preload(vnode_id /*vnode*/, const std::string& /
   return loaded.get_future();
 }
 
+std::optional<store::read_result> store::get_or_load(vnode_id vnode, std::string_view key,
+                                                     std::shared_future<void>& loading) {
+  auto found = try_get(vnode, key);
+  if (!found)
+    loading = preload(vnode, std::string{key}, 1);
+  return found;
+}
+
 store::peek_result store::peek(vnode_id vnode, std::string_view key) {
   if (auto found = try_get(vnode, key))
     return {std::move(found->object).value_or("")};

@@ -122,6 +122,10 @@ public:
   virtual std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const { return get(vnode, key); }
   /// Brings `count` objects into memory, beginning at `key`, while the caller goes on. A later read reports any error.
   virtual std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count);
+  /// Like try_get(). If it returns nothing, `loading` is set, and ends when a further call is worthwhile. That is
+  /// cheaper than preload(), but the further call may return nothing once more.
+  virtual std::optional<read_result> get_or_load(vnode_id vnode, std::string_view key,
+                                                 std::shared_future<void>& loading);
   /// A larger object is not worth a read on speculation, and many of them would fill the memory.
   static constexpr size_t peeked_bytes_max = size_t{256} << 10;
   struct peek_result {

@@ -1,7 +1,6 @@
 #include "storage/table_files.hpp"
 
 #include "storage/damage.hpp"
-#include "storage/files.hpp"
 #include "storage/read_watch.hpp"
 #include "storage/running_read.hpp"
 #include "storage/table_check.hpp"
@@ -42,6 +41,17 @@ IOStatus file_error(const char* action, const std::string& path) {
 
 } // namespace
 
+void missed_block::request() const { // Advice that is not taken costs only time.
+  ::posix_fadvise(file->get(), static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+}
+
+void missed_block::await() const {
+  std::array<char, bytes_max> ignored;
+  running_read running;
+  while (::pread(file->get(), ignored.data(), size, static_cast<off_t>(offset)) < 0 && errno == EINTR) {
+  }
+}
+
 read_scope::read_scope(bool may_wait, size_t bytes_max)
     : outer_(std::exchange(innermost_scope, this)), bytes_max_(bytes_max), may_wait_(may_wait) {}
 read_scope::~read_scope() { innermost_scope = outer_; }
@@ -49,12 +59,13 @@ read_scope::~read_scope() { innermost_scope = outer_; }
 class table_file final : public rocksdb::FSRandomAccessFile {
 public:
   table_file(descriptor file, std::string path)
-      : file_(std::move(file)), path_(std::move(path)), is_table_(std::filesystem::path{path_}.extension() == ".sst") {}
+      : file_(std::make_shared<descriptor>(std::move(file))), path_(std::move(path)),
+        is_table_(std::filesystem::path{path_}.extension() == ".sst") {}
 
   IOStatus check_footer() const {
     if (!is_table_)
       return {};
-    auto end = ::lseek(file_.get(), 0, SEEK_END);
+    auto end = ::lseek(file_->get(), 0, SEEK_END);
     if (end < 0)
       return file_error("cannot read", path_);
     auto bytes = static_cast<uint64_t>(end);
@@ -79,12 +90,12 @@ public:
   /// Without it RocksDB would read ahead by itself, many blocks at once, which Read() could not verify.
   IOStatus Prefetch(uint64_t offset, size_t size, const rocksdb::IOOptions& /*options*/,
                     rocksdb::IODebugContext* /*debug*/) override {
-    ::posix_fadvise(file_.get(), static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+    ::posix_fadvise(file_->get(), static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
     return IOStatus::OK(); // Advice that is not taken costs only time.
   }
 
   void Hint(AccessPattern pattern) override {
-    ::posix_fadvise(file_.get(), 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
+    ::posix_fadvise(file_->get(), 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
   }
 
 private:
@@ -122,8 +133,10 @@ private:
     while (done < size) {
       iovec rest{buffer + done, size - done};
       auto at = static_cast<off_t>(offset + done);
-      auto got = may_wait ? ::pread(file_.get(), rest.iov_base, rest.iov_len, at)
-                          : ::preadv2(file_.get(), &rest, 1, at, RWF_NOWAIT);
+      auto got = may_wait ? ::pread(file_->get(), rest.iov_base, rest.iov_len, at)
+                          : ::preadv2(file_->get(), &rest, 1, at, RWF_NOWAIT);
+      if (got < 0 && !may_wait && errno == EAGAIN && size <= missed_block::bytes_max)
+        innermost_scope->missed_ = missed_block{file_, offset, size};
       if (got <= 0 && !may_wait) // The read that may wait reports a real error, or the end of the file.
         return give_up();
       if (got > 0)
@@ -137,7 +150,7 @@ private:
     return IOStatus::OK();
   }
 
-  descriptor file_;
+  std::shared_ptr<const descriptor> file_;
   std::string path_;
   bool is_table_; ///< Otherwise a blob file.
   mutable std::atomic<uint64_t> bad_offset_{UINT64_MAX};

@@ -3,6 +3,7 @@
 #include "storage/files.hpp"
 #include "storage/reclaimer.hpp"
 #include "storage/rocksdb_batch.hpp"
+#include "tests/storage/page_cache.hpp"
 #include "tests/storage/store_contents.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
@@ -11,10 +12,6 @@
 #include <filesystem>
 #include <random>
 #include <thread>
-
-#include <fcntl.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 namespace crema::storage::testing::blob_files_test {
 namespace {
@@ -132,17 +129,6 @@ TEST_F(BlobFiles, AreMissedAtTheStart) {
   EXPECT_NE(open_database(directory / "db", {}, false).what.error.find(file.filename()), std::string::npos);
   std::filesystem::remove(file);
   EXPECT_NE(open_database(directory / "db", {}, false).what.error.find(file.filename()), std::string::npos);
-}
-
-/// Returns false if the file system keeps the file in memory.
-bool drop_from_page_cache(const std::filesystem::path& path) {
-  descriptor file{::open(path.c_str(), O_RDONLY)};
-  EXPECT_EQ(::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED), 0);
-  auto* first_page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file.get(), 0);
-  unsigned char resident = 0;
-  EXPECT_EQ(::mincore(first_page, 1, &resident), 0);
-  EXPECT_EQ(::munmap(first_page, 1), 0);
-  return (resident & 1U) == 0;
 }
 
 TEST_F(BlobFiles, AreNotWaitedForByAReadThatMustNotWait) {

@@ -37,11 +37,13 @@ std::string strong_store::read(const std::string& key) {
   auto& objects = context_.objects();
   reads_pages_ = reads_pages_ || place != id_;
   auto [choice, ahead, cold_loads] = std::exchange(next_read_, {});
-  auto found = choice == if_cold::wait ? objects.get(place, name) : objects.try_get(place, name);
+  std::shared_future<void> loading;
+  auto found = choice == if_cold::wait ? objects.get(place, name)
+                                       : objects.try_get(place, name, choice == if_cold::give_up ? &loading : nullptr);
   if (!found) {
     constexpr size_t pages_ahead = 64; // A long request is likely to need the next pages of its tree as well.
-    auto count = choice == if_cold::pause && place != id_ ? pages_ahead : 1;
-    auto loading = context_.store().preload(place, std::string{name}, count);
+    if (choice == if_cold::pause)
+      loading = context_.store().preload(place, std::string{name}, place != id_ ? pages_ahead : 1);
     storage::pending_loads loads;
     loads.add(loading);
     if (ahead != nullptr)
