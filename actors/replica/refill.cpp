@@ -353,7 +353,7 @@ result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& ans
 result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn& answer) {
   if (at.copy_is_pooled)
     doubt_older_copies(at, copy);
-  at.joined_copies.push_back(at.progress->from);
+  auto source = at.progress->from;
   at.progress.reset(); // What is joined into it is not a part of a copy: it is not to be gone on with.
   vnodes_.save_record(at);
   commit_.write_now(answer);
@@ -385,8 +385,10 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
   copy.forgotten = std::move(at.forgotten);
-  if (!copy.lost.empty())
+  if (!copy.lost.empty()) {
     copy.joined_copies = std::move(at.joined_copies);
+    copy.joined_copies.push_back(source); // Only now: pooling must not end before each copy's keys are here.
+  }
   at = std::move(copy);
   vnodes_.save_record(at);
   repairs_.erase(at.id);

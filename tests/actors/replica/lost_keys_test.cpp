@@ -375,6 +375,18 @@ TEST_P(LostLeaderlessKeys, AKeyThatAllReplicasHaveLostCostsOnlyItselfAndIsReport
   EXPECT_NE(c.log.str().find("may be lost in: the keys from \"" + key(keys - 1)), std::string::npos) << c.log.str();
 }
 
+TEST_P(LostLeaderlessKeys, AJoinThatFailsDoesNotCountAsPooled) {
+  c.run_for(10s);
+  lose(0, 0, 10);
+  store_at(0, place(0), key(20), "no object");
+  for (size_t node : {1, 2})
+    lose(node, 0, 0, 10);
+  start({0, 1, 2});
+  c.run_for(60s);
+  EXPECT_EQ(storage::damaged_vnodes(*storage::open_memory(c.nodes[0].disk)).value().size(), 1U) << c.log.str();
+  EXPECT_EQ(read(0, key(0)), "error") << "the other owners can still read its value";
+}
+
 TEST_P(LostLeaderlessKeys, AnEmptyDiskIsNoLastResort) {
   c.run_for(10s);
   lose(0, 0, 10);
