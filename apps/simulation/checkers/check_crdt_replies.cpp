@@ -85,11 +85,28 @@ public:
         closest = fault;
       return !fault;
     };
-    return has_fitting_view(state, e_, op_, fits) ? std::nullopt : closest;
+    auto has_view = [&] { return has_fitting_view(state, e_, op_, fits); };
+    return has_view() || (drop_overtaken_runs(state) && has_view()) ? std::nullopt : closest;
   }
 
 private:
   static constexpr const char* wrong_delta = "deltas follow the oracle";
+
+  /// A read that has met a write may also show the resets that this write had seen, even if it has not met those.
+  /// @returns true if there are such resets.
+  bool drop_overtaken_runs(crdt_state& state) const {
+    auto before = state.runs.size();
+    erase_if(state.runs, [this](const auto& x) {
+      auto is_seen_reset = [&](const write_record& reset) {
+        const auto* run = find_value(reset.delta->runs, x.first);
+        return run != nullptr && run->reset >= x.second.last && any_of(k_.writes, [&](const write_record& w) {
+                 return has_effect(e_, w, context_, op_.completed) && w.delta->removes({x.first.first, reset.id});
+               });
+      };
+      return x.second.is_live() && any_of(k_.writes, is_seen_reset);
+    });
+    return state.runs.size() < before;
+  }
 
   /// An owner that answers a read with an equal digest adds nothing to the context. It may have further writes, but
   /// only those that leave the state as it is.
