@@ -60,10 +60,12 @@ class Pipelines(ClusterCase):
     def test_only_the_commands_of_a_read_only_partition_fail(self):
         cluster = self.cluster(5, buckets=[ORDERED], partitions=8)
         client = self.enterContext(cluster["n1"].client(SOON))
+        for key in "abcdefgh":  # A partition shows its owners once it has a primary.
+            self.assertEqual(client.call("SET", key, 0), "OK")
         owners = {key: {fields(x)["node"].decode() for x in fields(client.call("KV.EXPLAIN", key))["nodes"]} for key in "abcdefgh"}
         dead = sorted(owners["a"] - {"n1"})[:2]
+        self.assertEqual(len(dead), 2)
         healthy = [key for key in owners if not owners[key].issuperset(dead)]
-        self.assertEqual([client.call("SET", key, 0) for key in owners], ["OK"] * len(owners))
         for name in dead:
             cluster[name].kill()
         wait_until(lambda: client.call("MSET", *(x for key in healthy for x in (key, 0))) == "OK", SOON, "the others take writes")
