@@ -2,7 +2,7 @@
 #pragma once
 
 #include "messages/client.hpp"
-#include "protocol/modes/strong/pipelines/command_line.hpp"
+#include "protocol/pipelines/command_line.hpp"
 
 namespace crema::gateway::resp {
 

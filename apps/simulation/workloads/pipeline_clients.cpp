@@ -4,7 +4,7 @@
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/workloads/transaction_commands.hpp"
-#include "protocol/modes/strong/pipelines/command_line.hpp"
+#include "protocol/pipelines/command_line.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "protocol/modes/strong/pipelines/command_line.hpp"
+#include "protocol/pipelines/command_line.hpp"
 
 #include "protocol/modes/strong/request.hpp"
 

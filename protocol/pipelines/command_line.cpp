@@ -1,7 +1,7 @@
-#include "protocol/modes/strong/pipelines/command_line.hpp"
+#include "protocol/pipelines/command_line.hpp"
 
 #include "base/tunable.hpp"
-#include "protocol/modes/strong/pipelines/pipeline_steps.hpp"
+#include "protocol/pipelines/pipeline_steps.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/slot.hpp"

@@ -1,4 +1,4 @@
-#include "protocol/modes/strong/pipelines/pipeline_steps.hpp"
+#include "protocol/pipelines/pipeline_steps.hpp"
 
 #include "base/tunable.hpp"
 

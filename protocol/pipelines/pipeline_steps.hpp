@@ -5,7 +5,7 @@
 //   GET a, SET b, SET c, SET d, GET e   ──▶   GET a | SET b, SET c, SET d | GET e
 #pragma once
 
-#include "protocol/modes/strong/pipelines/lined_command.hpp"
+#include "protocol/pipelines/lined_command.hpp"
 
 namespace crema::protocol::strong {
 

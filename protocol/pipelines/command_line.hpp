@@ -8,7 +8,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "protocol/modes/strong/pipelines/lined_command.hpp"
+#include "protocol/pipelines/lined_command.hpp"
 
 #include <map>
 #include <optional>
