@@ -207,7 +207,7 @@ TEST(StrongPipelines, OtherCommandsWaitForATransactionOrAMessage) {
   for (const std::string first : {"MULTI,INCR a,EXEC", "INCR a,PUBLISH c m", "EVAL x 0"})
     for (const std::string next : {"SUBSCRIBE c", "CLIENT SETNAME x", "RESET", "WATCH b", "SELECT 1,SET b 1"}) {
       dialogue d{strong_options(true)};
-      d.send_bytes(inline_commands(first + "," + next));
+      d.send_bytes(inline_commands(std::string{first}.append(",").append(next)));
       EXPECT_TRUE(d.waiting() > 0 && d.port.open.size() == 1) << first << " " << next;
       d.answer(0, first[0] == 'M' ? ones(1) : said(reply::integer(1)));
       EXPECT_EQ(d.waiting(), 0U) << first << " " << next;

@@ -33,7 +33,7 @@ struct cluster {
     enter(now);
   }
 
-  void enter(ring next) {
+  void enter(const ring& next) {
     EXPECT_TRUE(decode_ring(encode_ring(next)) == next);
     now = deal_roles(next).value_or(next);
     for (const auto& m : now.members) {

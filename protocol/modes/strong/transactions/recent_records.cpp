@@ -30,7 +30,7 @@ recent_records::record recent_records::take(const std::string& key) {
   return found ? std::move(found.mapped()) : record{};
 }
 
-void recent_records::add(records committed) {
+void recent_records::add(records&& committed) {
   for (auto& [key, x] : committed) {
     take(key);
     if (!x.holds && x.pages.empty())

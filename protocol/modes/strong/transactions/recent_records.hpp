@@ -27,7 +27,7 @@ public:
   const record* find(const std::string& key) const;
   /// Forgets the key until an attempt commits it again, so that a stale value cannot mislead every retry.
   record take(const std::string& key);
-  void add(records committed);
+  void add(records&& committed);
 
 private:
   /// When the younger records have this size, they replace the older ones.
