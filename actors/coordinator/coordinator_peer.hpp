@@ -17,10 +17,10 @@ struct coordinator_peer {
   bool up = false;
   std::string why = "not linked yet";
   link_loss loss = link_loss::other;
-  int64_t time = 0;                 // Of its clock, as last heard.
+  int64_t time = 0;                 // The peer's clock, as last heard.
   std::vector<caf::actor> replicas; // By shard.
   std::vector<outgoing> out;        // By shard.
-  uint16_t version = 0;             // Of messages.
+  uint16_t version = 0;             // The message version of the link.
   peer_route route;
   outgoing relayed;
   caf::actor ring_manager; // Null unless it is linked.

@@ -66,7 +66,7 @@ private:
   lease_instant round_began_{};
   protocol::strong::expiry_bounds deadlines_;
   uint8_t rounds_ = 0;
-  uint8_t settling_rounds_ = 0; // Those that have settled some commands of a pipeline.
+  uint8_t settling_rounds_ = 0; // The rounds that have settled some commands of a pipeline.
 };
 
 } // namespace crema

@@ -21,8 +21,8 @@ expiry_clock::expiry_clock(const evidence& e, const operation& op)
 bool expiry_clock::may_have_passed(protocol::expiry_ms deadline, sim_time written) const {
   if (deadline == 0 || deadline > std::max(latest_, latest_anywhere_))
     return false;
-  // What a clock showed long before the value was written takes nothing from it. Nodes tell each other what has
-  // expired; that may be minutes on its way.
+  // A clock's reading from long before the write cannot expire the value. Nodes tell each other up to which time
+  // values have expired, and that message may take minutes.
   constexpr std::chrono::minutes on_its_way{4};
   return deadline <= latest_ || deadline <= faults_.highest_wall_ms(written - on_its_way, until_);
 }

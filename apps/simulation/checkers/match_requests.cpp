@@ -15,7 +15,7 @@ bool has_context_of(const key_model& k, const operation& op, const write_record&
   protocol::dot_clock asked = op.request.context.value_or(protocol::dot_clock{});
   if (op.request.begins_with_read() && !op.request.context) {
     if (op.result != outcome::ok)
-      return true; // What was read is not known.
+      return true; // The result of its read is unknown.
     asked = op.context;
     asked.remove(w.id);
   }
@@ -33,7 +33,7 @@ bool has_context_of(const key_model& k, const operation& op, const write_record&
   return w.replaces.covers(asked) && none_of(k.writes, is_unseen_value);
 }
 
-/// What is wrong with the write as the answer to the request; empty: nothing.
+/// @returns why the write does not fit the request, or an empty text if it does.
 std::string difference(const key_model& k, const operation& op, const write_record& w, conflict_rule rule,
                        bool clocks_right) {
   if (op.result == outcome::not_done)

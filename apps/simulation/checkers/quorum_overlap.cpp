@@ -65,8 +65,8 @@ bool carried_over(const evidence& e, const key_model& k, const operation& earlie
   if (!quorums_overlap(e.bucket(k.bucket), *b) && // Such a bucket moves without its vacated owners (rule V3).
       any_of(known, [](const auto& x) { return x.has_vacated; }))
     return false;
-  // What W owners had before it began, each new owner has. Later, somebody may still read fewer than R from those
-  // before, whom nobody writes to any more.
+  // Each new owner has the writes that W owners had before the change began. Later, a client may still read fewer
+  // than R of the former owners, which get no more writes.
   auto all_have_it = !k.changed_owners(earlier.invoked, earlier.completed);
   return left_by_earlier >= b->w && (all_have_it || asked_by_later >= (later.is_read() ? b->r : b->w)) &&
          may_have_lost(e, k, earlier, later.completed).tails == 0;
@@ -88,8 +88,7 @@ losses may_have_lost(const evidence& e, const key_model& k, const operation& wri
     }
     if (bucket.durability == durability::fsync && !write.is_read()) // Reads come before the fsync.
       continue;
-    // What was written before the acknowledgement is on disk an interval later; a stopped process and a slow disk
-    // take longer.
+    // An acknowledged write is on disk one interval later. A stopped process and a slow disk take longer.
     auto safe = write.completed + e.cluster.durability_interval + milliseconds{500};
     safe += e.faults.paused(loss.node, write.invoked, loss.at);
     for (const auto& slow : e.faults.slow_disks)
