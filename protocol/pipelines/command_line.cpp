@@ -1,8 +1,8 @@
 #include "protocol/pipelines/command_line.hpp"
 
 #include "base/tunable.hpp"
-#include "protocol/pipelines/pipeline_steps.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/pipelines/pipeline_steps.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/slot.hpp"
 
