@@ -52,12 +52,12 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
 void log_copy::take_losses(const vnode_losses& losses) {
   lost_ = losses.records;
   store_.set_lost(lost_);
-  received_.reset();
   auto resumes = losses.log_resumes.value_or(dot{});
   if ((losses.log_resumes && !valid(resumes)) || (stage_ == stage::filling && !lost_.empty()))
     stage_ = stage::empty;
   else
     trim({resumes.replica, resumes.counter});
+  received_ = stage_ != stage::empty && !lost_.empty() ? std::optional{recount::whole(store_)} : std::nullopt;
   save();
 }
 
@@ -68,18 +68,19 @@ void log_copy::forget_lost(const key_ranges& points) {
   store_.set_lost(lost_);
 }
 
-void log_copy::erase_in_doubt(const key_ranges& points) {
+void log_copy::visit_in_doubt(const key_ranges& points, const std::function<void(const key_state&)>& visit) const {
   constexpr size_t page_bytes = 1 << 20;
   for (auto left = lost_.common_with(points); !left.empty();) {
     log_message page;
     read_lost_records(store_, left, page_bytes, page);
-    for (auto& x : page.states)
-      put({std::move(x.key), {}});
+    for (const auto& x : page.states)
+      visit(x);
     left.remove(page.lost);
   }
 }
 
 void log_copy::put_in_doubt(const key_state& x) {
+  received_.reset();
   put(x);
   has_unwritten_page_ = true;
 }
@@ -93,10 +94,18 @@ void log_copy::accept_records_in_doubt(const partition_counts& held) {
 }
 
 void log_copy::restore(const key_ranges& points, const std::vector<key_state>& states) {
-  erase_in_doubt(points);
+  partition_counts change;
+  visit_in_doubt(points, [&](const key_state& x) {
+    change -= partition_counts::of_checked_record(x.key, x.object);
+    put({x.key, {}});
+  });
   for (const auto& x : states)
-    if (points.contains(point_of_record(x.key)))
+    if (points.contains(point_of_record(x.key))) {
+      change += partition_counts::of_checked_record(x.key, x.object);
       put(x);
+    }
+  if (received_)
+    *received_ += change;
   forget_lost(points);
   has_unwritten_page_ = true;
   save();
@@ -420,12 +429,19 @@ std::optional<partition_counts> log_copy::received_with(const log_message& state
     if (!is_new && !drops_all)
       *sum -= partition_counts::of_checked_record(x.key, store_.read(x.key));
   }
+  if (!drops_all)
+    visit_in_doubt(states.lost, [&](const key_state& x) {
+      if (seen.count(x.key) == 0)
+        *sum -= partition_counts::of_checked_record(x.key, x.object);
+    });
   return sum;
 }
 
 /// True if this is the last page of a catch-up, and records are missing.
 bool log_copy::ends_short(const log_message& states, bool starts_over, const partition_counts& received) const {
-  auto has_all_ranges = states.range ? states.range->last : stage_ != stage::filling;
+  auto still_lost = starts_over ? key_ranges{} : lost_;
+  still_lost.remove(states.lost);
+  auto has_all_ranges = (states.range ? states.range->last : stage_ != stage::filling) && still_lost.empty();
   auto reached = states.records.empty() ? states.after : states.records.back().at;
   if (states.range && !starts_over)
     reached = last();
@@ -463,7 +479,7 @@ bool log_copy::take_states(const log_message& m) {
   for (const auto& x : m.records) // This page or a later one has every record that has been written since.
     if (is_purge(x.record) && !planted(bug::catch_up_skips_purge))
       purge(x.at);
-  erase_in_doubt(m.lost);
+  visit_in_doubt(m.lost, [this](const key_state& x) { put({x.key, {}}); });
   for (const auto& x : m.states)
     put(x);
   forget_lost(m.lost);

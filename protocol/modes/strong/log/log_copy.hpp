@@ -34,7 +34,7 @@ public:
   bool has_whole_log() const { return stage_ == stage::whole; }
   /// The points of the records that damage has taken (lost_records.hpp).
   const key_ranges& lost() const { return lost_; }
-  /// To be called at the start.
+  /// To be called at the start. Counts a copy that has lost records, so that its catch-up can be checked.
   void take_losses(const vnode_losses& losses);
   /// Replaces the records in `points`, which are then no longer lost, with those of `states` that lie there.
   void restore(const key_ranges& points, const std::vector<key_state>& states);
@@ -145,7 +145,7 @@ private:
   bool ends_short(const log_message& states, bool starts_over, const partition_counts& received) const;
   void remove_log(position after, position upto);
   void set_size(position at, uint64_t size);
-  void erase_in_doubt(const key_ranges& points);
+  void visit_in_doubt(const key_ranges& points, const std::function<void(const key_state&)>& visit) const;
   void forget_lost(const key_ranges& points);
   void save();
 
@@ -157,7 +157,7 @@ private:
   due_queue deadlines_;
   transaction_records transactions_;
   std::optional<partition_counts> counts_;
-  std::optional<partition_counts> received_; // The keys and bytes in the store during a catch-up.
+  std::optional<partition_counts> received_; // The keys and bytes in the store while the copy is not whole.
   bool is_short_ = false, has_unwritten_page_ = false;
   bool has_flush_mark_ = false, has_page_filter_ = false;
   stage stage_ = stage::empty;

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/log/lost_records.hpp"
 
+#include "protocol/modes/strong/log/catch_up_reader.hpp"
 #include "protocol/modes/strong/log/log_copy.hpp"
 #include "tests/protocol/modes/strong/memory_log_store.hpp"
 
@@ -22,6 +23,23 @@ struct replica {
     for (size_t pages = 0;; ++pages)
       if (!take_lost_records(copy, give_lost_records(other.copy, other.store, ask_for_lost_records(copy), page_bytes)))
         return pages;
+  }
+  /// Takes the pages that a primary reads for it. @returns false if one is refused.
+  bool catch_up_with(replica& primary) {
+    log_message lead;
+    lead.runs = primary.copy.runs();
+    lead.takes_numbered_pages = true;
+    log_limits limits;
+    catch_up_reader::settled_fn none;
+    catch_up_reader reader{primary.copy, primary.store, limits, none, copy.place_in(lead)};
+    for (auto is_last = false; !is_last;) {
+      auto page = reader.log_is_next() ? reader.read_log(0) : reader.read_range(0);
+      attach_counts(page.message, primary.copy.stored_counts().value());
+      if (!copy.take_states(page.message))
+        return false;
+      is_last = page.is_last;
+    }
+    return true;
   }
 
   memory_log_store store;
@@ -85,6 +103,28 @@ TEST_F(LostRecords, AReplicaGivesNothingThatItHasLostItself) {
   other.lose("b", "d");
   own.fetch_from(other);
   EXPECT_EQ(own.copy.lost(), (key_ranges{point_of_record("b"), point_of_record("c")}));
+}
+
+TEST(LostRecordsOfABackup, EndTheCatchUpOnlyIfAllHaveCome) {
+  for (auto is_key_skipped : {false, true}) {
+    replica primary, backup;
+    partition_counts counts;
+    for (const auto* key : {"a", "b", "c", "d"}) {
+      lww_view value;
+      value.id = {1, counts.keys + 1};
+      auto record = encode_lww(value);
+      counts += partition_counts::of_record(key, record);
+      for (auto* x : {&primary, &backup})
+        x->copy.append({{1, counts.keys}, {{key, record}}, {counts_note(counts)}});
+    }
+    backup.store.put({"b", {}}); // The records after it stay in doubt.
+    backup.copy.take_losses({key_ranges{point_of_record("b"), point_of_record("z")}});
+    if (is_key_skipped)
+      primary.store.put({"c", {}});
+    EXPECT_EQ(backup.catch_up_with(primary), !is_key_skipped);
+    EXPECT_EQ(backup.copy.whole(), !is_key_skipped);
+    EXPECT_EQ(backup.copy.is_short(), is_key_skipped);
+  }
 }
 
 } // namespace crema::protocol::strong::lost_records_test
