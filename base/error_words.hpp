@@ -17,6 +17,8 @@ constexpr const char* eventual_only = "is for eventual buckets";
 constexpr const char* not_primary = "is not the primary";
 constexpr const char* become_member = "to become a member";
 constexpr const char* force_epoch = "force-epoch";
+constexpr const char* members_change = "a change of members is under way";
+constexpr const char* needs_rebalance = "a plan with `+ rebalance`";
 } // namespace phrase
 
 /// Marks the failure of a write that may have happened, and says so once in its text.

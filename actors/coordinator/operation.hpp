@@ -42,7 +42,7 @@ public:
   virtual void want_ring() = 0;
   virtual size_t replicas_here() const { return 1; }
   /// As in listing_port.
-  virtual size_t request_group(node_id /*at*/, partition_id /*partition*/) const { return 0; }
+  virtual size_t request_group(node_id at, partition_id partition) const = 0;
   /// Differs between the coordinators of a node, whose requests have the same numbers.
   virtual uint64_t coordinator_id() const { return 1; }
 };

@@ -67,9 +67,13 @@ storage::store::read_result group_commit::read_for_upkeep(const protocol::vnode&
 
 protocol::dot_clock group_commit::readable_clock(const protocol::vnode& at) const {
   auto readable = at.clock();
-  for (const auto& [place, logged] : objects_.logged())
-    if (place == at.id())
-      readable.remove(logged);
+  if (!waiting()) {
+    for (const auto& [place, logged] : objects_.logged())
+      if (place == at.id())
+        readable.remove(logged);
+  } else if (const auto* logged = unwritten(at.id())) {
+    readable.subtract(*logged);
+  }
   return readable;
 }
 

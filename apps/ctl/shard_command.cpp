@@ -5,6 +5,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "base/error_words.hpp"
 
 #include <fmt/format.h>
 
@@ -126,7 +127,7 @@ std::optional<answer> plan_sharding_at(const address& node, const std::string& c
                      "(allowed: the --address of an upgraded node, or no number)");
       return std::nullopt;
     }
-    if (why.find("a change of members is under way") == std::string::npos || std::chrono::steady_clock::now() > end) {
+    if (why.find(phrase::members_change) == std::string::npos || std::chrono::steady_clock::now() > end) {
       code = failed(harmless(why));
       return std::nullopt;
     }

@@ -1,6 +1,7 @@
 #include "gateway/dispatch/primary_line.hpp"
 
 #include "gateway/dispatch/requester.hpp"
+#include "messages/line_request.hpp"
 
 #include <utility>
 
@@ -29,18 +30,9 @@ bool primary_line::conflicts(uint64_t sequence) const {
   return requests_.in_flight().conflicts(requests_.in_flight().at(sequence));
 }
 
-void primary_line::send(protocol::strong::line_request&& x) {
-  client_request request;
-  request.what = client_request::kind::run;
-  request.bucket = x.bucket;
-  request.key = std::move(x.key);
-  request.value = std::move(x.value);
-  request.pipelined = x.pipelined;
-  request.read_only = x.read_only;
-  request.needs_outcome = x.needs_outcome;
-  request.crosses = x.crosses;
-  request.scripts = std::move(x.scripts);
-  requests_.send({x.sequence, 0}, std::move(request), false);
+void primary_line::send(protocol::line_request&& x) {
+  auto sequence = x.sequence;
+  requests_.send({sequence, 0}, request_for(std::move(x)), false);
 }
 
 void primary_line::answer(uint64_t sequence, const result<std::string_view>& told) {

@@ -8,9 +8,9 @@ namespace crema::gateway::resp {
 
 class requester;
 
-using protocol::strong::lined_command;
+using protocol::lined_command;
 
-class primary_line final : private protocol::strong::line_connection {
+class primary_line final : private protocol::line_connection {
 public:
   explicit primary_line(requester& requests) : requests_(requests) {}
 
@@ -25,11 +25,11 @@ private:
   void set_in_flight(uint64_t sequence, bool is_in_flight) override;
   bool has_any_in_flight() const override;
   bool conflicts(uint64_t sequence) const override;
-  void send(protocol::strong::line_request&& x) override;
+  void send(protocol::line_request&& x) override;
   void answer(uint64_t sequence, const result<std::string_view>& told) override;
 
   requester& requests_;
-  protocol::strong::command_line line_;
+  protocol::command_line line_;
   client_reply* share_ = nullptr; // During take_batch_reply(): the reply that is filled in for each command.
 };
 

@@ -88,12 +88,6 @@ void note_other_writes(call& c, const declared_keys& keys) {
     c.spec.for_each_key(c.args, [&c](size_t i, unsigned /*use*/) { note_write(c, c.args[i], false); });
 }
 
-lined_command::scope batch_scope_of(const protocol::bucket& bucket) {
-  if (bucket.in_one_partition)
-    return lined_command::scope::partition;
-  return bucket.ordered_pipelines ? lined_command::scope::bucket : lined_command::scope::slot;
-}
-
 /// Any script that may write can take a job, so it counts as a pop. @param name as the primary gets it.
 bool is_writing_script(std::string_view name) {
   auto script = commands::script_call_of(name);
@@ -267,6 +261,12 @@ client_request primary_request(const protocol::bucket& bucket, std::string_view 
   request.value = std::move(encoded);
   request.read_only = follower_read;
   return request;
+}
+
+lined_command::scope batch_scope_of(const protocol::bucket& bucket) {
+  if (bucket.in_one_partition)
+    return lined_command::scope::partition;
+  return bucket.ordered_pipelines ? lined_command::scope::bucket : lined_command::scope::slot;
 }
 
 const route& strong_route() {

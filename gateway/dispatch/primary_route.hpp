@@ -3,12 +3,14 @@
 
 #include "gateway/dispatch/call.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/pipelines/lined_command.hpp"
 
 namespace crema::gateway::resp {
 
 /// @param key selects the primary; empty: any will do.
 client_request primary_request(const protocol::bucket& bucket, std::string_view key, std::string encoded,
                                bool follower_read);
+protocol::lined_command::scope batch_scope_of(const protocol::bucket& bucket);
 /// Sends a command, or queues it after MULTI. Its keys are those of `c`.
 /// @param args what the primary runs, which for a script differs from `c.args` in the first two.
 /// @param script set if `args` has only its digest, which is not possible after MULTI.

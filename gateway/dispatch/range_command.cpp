@@ -107,10 +107,9 @@ result<void> run_kv_range(call& c) {
     c.requests.ask(c, std::move(request), std::move(complete));
     return {};
   }
-  using scope = lined_command::scope;
-  auto within = bucket.in_one_partition    ? scope::partition
-                : bucket.ordered_pipelines ? scope::ordered_slot
-                                           : scope::slot;
+  auto within = batch_scope_of(bucket);
+  if (within == lined_command::scope::bucket) // A request across partitions cannot hold a range.
+    within = lined_command::scope::ordered_slot;
   c.requests.line_up(
       c, {bucket.id, std::move(request.key), form.where.partition, std::move(request.value), request.read_only, within},
       std::move(complete));

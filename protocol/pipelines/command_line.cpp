@@ -11,7 +11,7 @@
 #include <iterator>
 #include <utility>
 
-namespace crema::protocol::strong {
+namespace crema::protocol {
 
 namespace {
 
@@ -28,7 +28,7 @@ size_t commands_in(const lined_commands& all) {
 std::string reply_to_transaction(std::string_view first, std::string_view last, size_t commands) {
   std::string encoded;
   byte_writer out{encoded};
-  write_array_head(out, commands);
+  strong::write_array_head(out, commands);
   out.raw({first.data(), static_cast<size_t>(last.data() - first.data()) + last.size()});
   return encoded;
 }
@@ -105,7 +105,7 @@ void command_line::send(iterator first, iterator end, line_connection& to) {
   request.key = all.front().key;
   // The reads of a pipeline may show several moments (divided_read.hpp), and those of a transaction must not.
   auto needs_one_moment = request.read_only && request.crosses && has_transaction;
-  request.value = encode_together(encoded, needs_one_moment && !planted(bug::lined_transaction_divided));
+  request.value = strong::encode_together(encoded, needs_one_moment && !planted(bug::lined_transaction_divided));
   to.send(std::move(request));
 }
 
@@ -138,7 +138,7 @@ void command_line::end_batch(lined_commands all, const result<std::string_view>&
       to.answer(x.sequence, told);
     return;
   }
-  auto replies = items_of_array(*told);
+  auto replies = strong::items_of_array(*told);
   if (auto commands = commands_in(all); replies.size() != commands) {
     // The primary changed nothing, because of one command or of the size or duration of all. Each is sent alone now.
     // Commits across partitions are dear, so such a batch is first tried in quarters.
@@ -178,4 +178,4 @@ void command_line::note_timeout(line_connection& to) {
   waiting_.erase(waiting_.begin(), end);
 }
 
-} // namespace crema::protocol::strong
+} // namespace crema::protocol

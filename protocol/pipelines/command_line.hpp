@@ -13,7 +13,7 @@
 #include <map>
 #include <optional>
 
-namespace crema::protocol::strong {
+namespace crema::protocol {
 
 /// A request for one or more commands. The fields are those of client_request.
 struct line_request {
@@ -69,4 +69,4 @@ private:
   std::optional<ordered_request> ordered_;     // The request that is in flight alone.
 };
 
-} // namespace crema::protocol::strong
+} // namespace crema::protocol

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace crema::protocol::strong {
+namespace crema::protocol {
 
 struct lined_command {
   /// The commands that can share a batch, and that keep their order.
@@ -42,4 +42,4 @@ struct lined_command {
 
 using lined_commands = std::vector<lined_command>;
 
-} // namespace crema::protocol::strong
+} // namespace crema::protocol

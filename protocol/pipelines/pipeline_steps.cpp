@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace crema::protocol::strong {
+namespace crema::protocol {
 
 namespace {
 
@@ -41,4 +41,4 @@ lined_iterator end_of_first_step(lined_iterator first, lined_iterator end) {
   return is_cheaper_in_steps(first, end) ? other_partition : std::max(other_partition, last_write.base());
 }
 
-} // namespace crema::protocol::strong
+} // namespace crema::protocol

@@ -7,9 +7,9 @@
 
 #include "protocol/pipelines/lined_command.hpp"
 
-namespace crema::protocol::strong {
+namespace crema::protocol {
 
 /// @pre first != end. @returns the end of the first step, which is not empty.
 lined_commands::iterator end_of_first_step(lined_commands::iterator first, lined_commands::iterator end);
 
-} // namespace crema::protocol::strong
+} // namespace crema::protocol

@@ -1,6 +1,7 @@
 #include "protocol/topology/sharding_plan.hpp"
 
 #include "base/counted_noun.hpp"
+#include "base/error_words.hpp"
 #include "base/text.hpp"
 #include "base/tunable.hpp"
 #include "protocol/ring/copysets.hpp"
@@ -76,7 +77,7 @@ std::string obstacle_to_sharding(const ring& now, const bucket* source, uint32_t
     return "bucket " + now.find_bucket(now.sharding->source)->name +
            " is being sharded (allowed: one bucket at a time; see `crema ctl jobs --watch`)";
   if (now.job || now.joint() || !now.former.empty())
-    return "a change of members is under way (allowed: after its end; see `crema ctl jobs --watch`)";
+    return std::string{phrase::members_change} + " (allowed: after its end; see `crema ctl jobs --watch`)";
   if (now.keeps_rows_of(source->id))
     return "one of its copies waits for an absent member (allowed: after that member has returned, or was removed)";
   if (now.next_bucket == UINT16_MAX)

@@ -1,6 +1,7 @@
 #include "protocol/topology/topology_plan.hpp"
 
 #include "base/counted_noun.hpp"
+#include "base/error_words.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/copysets.hpp"
 #include "protocol/ring/table_sections.hpp"
@@ -243,7 +244,8 @@ std::string why_zones_lack_copies(const ring& now, const topology_draft& draft, 
                             ? std::nullopt
                             : obstacle_in_table(b.present(), table_of_bucket(now, b, next, kept), draft.members))
       return "bucket " + b.name + ": n_per_zone " + obstacle->what +
-             " (allowed: " + (draft.only_replaced ? "a plan with `+ rebalance`, and " : "") + obstacle->allowed + ")";
+             " (allowed: " + (draft.only_replaced ? std::string{phrase::needs_rebalance} + ", and " : "") +
+             obstacle->allowed + ")";
   return {};
 }
 

@@ -1,6 +1,7 @@
 // Operators: they order changes of the members and of the buckets, sometimes two at once, and the node that is to have
 // one agreed on dies on the way.
 #include "apps/simulation/faults/fault_kinds.hpp"
+#include "base/error_words.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <nlohmann/json.hpp>
@@ -192,23 +193,22 @@ std::optional<size_t> fault_scene::any_member() {
 }
 
 void fault_scene::plan(size_t at, std::vector<protocol::topology_change> changes, const std::function<void()>& done) {
-  w.order(at, {topology_order::kind::plan, changes, {}},
-          [this, at, changes, done, had = dead](const std::string& told) {
-            auto plan = nlohmann::json::parse(told);
-            if (auto why = plan.value("error", std::string{}); !why.empty()) {
-              w.trace("no plan: " + why);
-              if (dead && dead == had &&
-                  why.find("a plan with `+ rebalance`") != std::string::npos) { // The operator obeys.
-                auto with_rebalance = changes;
-                with_rebalance.emplace_back(protocol::rebalance{});
-                this->plan(at, std::move(with_rebalance), done);
-              }
-              return;
-            }
-            log.plan_named_losses = plan.value("lost", 0) + plan.value("at_risk", 0) > 0;
-            if (dead == had)
-              done();
-          });
+  w.order(
+      at, {topology_order::kind::plan, changes, {}}, [this, at, changes, done, had = dead](const std::string& told) {
+        auto plan = nlohmann::json::parse(told);
+        if (auto why = plan.value("error", std::string{}); !why.empty()) {
+          w.trace("no plan: " + why);
+          if (dead && dead == had && why.find(phrase::needs_rebalance) != std::string::npos) { // The operator obeys.
+            auto with_rebalance = changes;
+            with_rebalance.emplace_back(protocol::rebalance{});
+            this->plan(at, std::move(with_rebalance), done);
+          }
+          return;
+        }
+        log.plan_named_losses = plan.value("lost", 0) + plan.value("at_risk", 0) > 0;
+        if (dead == had)
+          done();
+      });
 }
 
 std::optional<protocol::topology_change> fault_scene::random_change() {

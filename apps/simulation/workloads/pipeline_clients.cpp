@@ -4,14 +4,14 @@
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/workloads/transaction_commands.hpp"
-#include "protocol/pipelines/command_line.hpp"
+#include "messages/line_request.hpp"
 
 #include <fmt/format.h>
 
 namespace crema::simulation {
 
 /// Sends one pipeline after the other. A command's sequence number is its number in the history.
-class pipeline_clients::connection final : public protocol::strong::line_connection,
+class pipeline_clients::connection final : public protocol::line_connection,
                                            public std::enable_shared_from_this<connection> {
 public:
   /// @param writes_in_8 the share of the commands that write.
@@ -60,7 +60,7 @@ private:
   }
 
   void add(const request& x) {
-    using scope = protocol::strong::lined_command::scope;
+    using scope = protocol::lined_command::scope;
     auto number = all_.history_.requests.size();
     auto& noted = all_.history_.requests.emplace_back();
     noted.invoked = w_.now();
@@ -74,8 +74,7 @@ private:
     pipeline_[number] = {x};
 
     auto keys = keys_of(x);
-    protocol::strong::lined_command lined{sharded_bucket, keys.front(), partition_of(keys.front()), encode(x),
-                                          read_only(x)};
+    protocol::lined_command lined{sharded_bucket, keys.front(), partition_of(keys.front()), encode(x), read_only(x)};
     lined.within = is_ordered_ || x.transaction ? scope::bucket : scope::slot;
     lined.crosses = any_of(keys, [&](const std::string& key) { return partition_of(key) != lined.partition; });
     lined.queued = x.transaction ? x.commands.size() : 0;
@@ -101,19 +100,11 @@ private:
   }
 
   /// The connection ends with its node.
-  void send(protocol::strong::line_request&& x) override {
-    client_request r;
-    r.what = client_request::kind::run;
-    r.bucket = x.bucket;
-    r.key = std::move(x.key);
-    r.value = std::move(x.value);
-    r.pipelined = x.pipelined;
-    r.read_only = x.read_only;
-    r.crosses = x.crosses;
+  void send(protocol::line_request&& x) override {
     auto answered = [self = shared_from_this(), sequence = x.sequence](const client_reply& told) {
       self->w_.after({}, [self, sequence, told] { self->on_reply(sequence, told); });
     };
-    w_.submit(node_, std::move(r), answered, [] {});
+    w_.submit(node_, request_for(std::move(x)), answered, [] {});
   }
 
   void on_reply(uint64_t sequence, const client_reply& reply) {
@@ -155,7 +146,7 @@ private:
   bool is_ordered_;
   size_t pipelines_left_ = writes_in_8_ == 0 ? 12 : 3; // Readers are faster, and have to last as long.
   sim_time ends_at_ = w_.now() + std::chrono::seconds{8};
-  protocol::strong::command_line line_;
+  protocol::command_line line_;
   std::map<uint64_t, command> pipeline_;
 };
 

@@ -15,6 +15,7 @@ struct recording_port final : request_port {
   void reply(const std::shared_ptr<reply_sink>& /*sink*/, client_reply r) override { replies.push_back(std::move(r)); }
   void repair(repair_wanted wanted) override { repairs.push_back(std::move(wanted)); }
   void want_ring() override {}
+  size_t request_group(node_id, partition_id) const override { return 0; }
 
   std::vector<std::pair<node_id, replica_op>> sent;
   std::vector<dot> everywhere;

@@ -20,6 +20,7 @@ struct recorder final : request_port {
   void reply(const std::shared_ptr<reply_sink>&, client_reply r) override { replies[r.id].push_back(std::move(r)); }
   void repair(repair_wanted wanted) override { repairs.push_back(std::move(wanted)); }
   void want_ring() override { ++rings_wanted; }
+  size_t request_group(node_id, partition_id) const override { return 0; }
   int rings_wanted = 0;
   std::vector<std::pair<node_id, replica_op>> sent;
   std::map<uint64_t, std::vector<client_reply>> replies;

@@ -17,6 +17,7 @@ struct no_port final : request_port {
   void reply(const std::shared_ptr<reply_sink>& /*sink*/, client_reply /*reply*/) override {}
   void repair(repair_wanted /*wanted*/) override {}
   void want_ring() override {}
+  size_t request_group(node_id, partition_id) const override { return 0; }
 };
 struct no_table final : operation_context {
   using operation_context::operation_context;

@@ -7,7 +7,9 @@
 #include <set>
 #include <sstream>
 
-namespace crema::protocol::strong::command_line_test {
+namespace crema::protocol::command_line_test {
+
+using namespace strong;
 namespace {
 
 using scope = lined_command::scope;
@@ -164,4 +166,4 @@ TEST_F(CommandLine, LetsNoCommandWaitForMoreThanThreeTimeouts) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong::command_line_test
+} // namespace crema::protocol::command_line_test

@@ -62,9 +62,10 @@ void committed_versions::forget_replaced(position committed) {
 }
 
 void committed_versions::on_time(lease_instant now) {
-  constexpr std::chrono::seconds unneeded_time_max{30};
+  // A write pays one lookup while values are kept, and the first read after a pause waits for one commit.
+  constexpr tunable_time unneeded_time_max{std::chrono::seconds{30}, 1, 2000};
   if (std::exchange(is_needed_, false))
-    keeps_until_ = now + unneeded_time_max;
+    keeps_until_ = now + unneeded_time_max();
   else if (keeps_until_ && now >= *keeps_until_)
     *this = {};
 }
