@@ -1,5 +1,5 @@
-// The part of a shard in a refill. The source gives its vnode in pages. The target builds the copy in the second place
-// of its own vnode, and the copy replaces the vnode when it is complete.
+// The part of a shard that takes a refill, from the pages of a refill_source. It builds the copy in the second place of
+// its own vnode, and the copy replaces the vnode when it is complete.
 #pragma once
 
 #include "actors/replica/catch_up_pages.hpp"
@@ -16,9 +16,6 @@ public:
       : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes), reads_(reads), pages_(pages),
         convergent_(convergent) {}
 
-  /// The source's side.
-  result<fill_page> make_fill_page(const fill_request& request, const answer_fn& answer);
-
   /// @returns the progress of the copy that was begun now or earlier; nothing if none is needed.
   std::optional<copy_progress> begin_fill(const protocol::refill_task& task, const answer_fn& answer);
   result<void> apply_fill_page(const fill_page& page, const answer_fn& answer);
@@ -34,7 +31,6 @@ private:
     uint64_t refused_bytes = 0; ///< The size at which an earlier copy has found no room.
   };
 
-  result<void> replace_heads(held_vnode& at, fill_page& page, const answer_fn& answer);
   bool has_room_for(const held_vnode& at, const fill_page& page);
   result<void> take_place(held_vnode& at, held_vnode copy, const answer_fn& answer);
   result<void> forget_lost_writes(held_vnode& at, held_vnode& copy, const protocol::refill_outcome& outcome,

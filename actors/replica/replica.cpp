@@ -278,7 +278,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       },
       [self](fill_request& x) {
         return reply_to<fill_page>(self, x, [](shard& work, const fill_request& request, const answer_fn& answer) {
-          return work.refills().make_fill_page(request, answer);
+          return work.refill_pages().make_page(request, answer);
         });
       },
       [self](fill_page& x) {

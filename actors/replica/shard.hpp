@@ -16,6 +16,7 @@
 #include "actors/replica/long_turn.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/refill.hpp"
+#include "actors/replica/refill_source.hpp"
 #include "actors/replica/scrub_reader.hpp"
 #include "actors/replica/shard_parts.hpp"
 #include "actors/replica/tombstone_gc.hpp"
@@ -122,6 +123,7 @@ public:
   // Anti-entropy. Each of these writes the collected batch first.
   catch_up_pages& pages() { return pages_; }
   refill& refills() { return refill_; }
+  refill_source& refill_pages() { return refill_source_; }
   scrub_reader& scrubs() { return scrub_; }
   tombstone_gc& tombstones() { return tombstones_; }
   due_pruner& pruner() { return pruner_; }
@@ -191,6 +193,7 @@ private:
   read_queue reads_{env_, commit_, vnodes_, convergent_};
   catch_up_pages pages_{env_, commit_, clock_, vnodes_, convergent_};
   refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_, convergent_};
+  refill_source refill_source_{env_, commit_, clock_, vnodes_, convergent_};
   scrub_reader scrub_{env_, commit_, clock_, vnodes_, convergent_};
   tombstone_gc tombstones_{env_, commit_, clock_, vnodes_, convergent_};
   due_pruner pruner_{env_, commit_, vnodes_};

@@ -421,7 +421,7 @@ protected:
     progress->next.about(1, here);
     progress->next.bytes_max = 1;
     for (size_t part = 0; part < parts_max; ++part) {
-      auto page = from.work->refills().make_fill_page(progress->next, from.answer);
+      auto page = from.work->refill_pages().make_page(progress->next, from.answer);
       if (!page)
         return page.error();
       if (auto applied = to.work->refills().apply_fill_page(*page, to.answer); !applied)
@@ -624,13 +624,13 @@ TEST_F(Refill, GoesOnWhileItsSourceIsWrittenTo) {
   EXPECT_TRUE(a_.work->refills().begin_fill({here, source, true}, a_.answer));
   fill_request next;
   next.about(1, here);
-  auto begin = b_.work->refills().make_fill_page(next, b_.answer).value();
+  auto begin = b_.work->refill_pages().make_page(next, b_.answer).value();
   b_.apply({8, 9}, at(9), "k9");
   b_.settle(); // All have it.
   next.source = begin.source;
   next.clock = begin.clock;
   next.stage = fill_stage::rest;
-  auto rest = b_.work->refills().make_fill_page(next, b_.answer);
+  auto rest = b_.work->refill_pages().make_page(next, b_.answer);
   ASSERT_TRUE(rest) << "what has changed is still in the log";
   EXPECT_EQ(rest->dots.size(), 1U);
   auto logged = [&] { return b_.logged({8, 1, 9}); };
@@ -916,13 +916,13 @@ TEST_F(Refill, IsNotContinuedFromASourceThatWasRefilledItself) {
   EXPECT_TRUE(a_.work->refills().begin_fill({here, source, true}, a_.answer));
   fill_request next;
   next.about(1, here);
-  auto page = b_.work->refills().make_fill_page(next, b_.answer).value();
+  auto page = b_.work->refill_pages().make_page(next, b_.answer).value();
   owner c{3};
   c.work->bootstrap({here}, c.answer);
   EXPECT_FALSE(refill(b_, c));
   next.source = page.source;
   next.stage = fill_stage::data;
-  EXPECT_EQ(why_failed(b_.work->refills().make_fill_page(next, b_.answer)), errc::behind);
+  EXPECT_EQ(why_failed(b_.work->refill_pages().make_page(next, b_.answer)), errc::behind);
 }
 
 // Writes that were lost with the only disk that had them.
@@ -1065,7 +1065,7 @@ TEST_F(Scrub, RepairsNothingThatItsLogOrACopyDoesNotSpeakFor) {
   EXPECT_EQ(repair(future, {{"k", 0, reg(2)}}), 0) << "it has forgotten something";
   fill_request next;
   next.about(1, here);
-  ASSERT_TRUE(a_.work->refills().make_fill_page(next, a_.answer));
+  ASSERT_TRUE(a_.work->refill_pages().make_page(next, a_.answer));
   EXPECT_EQ(repair(a_.clock(), {{"k", 0, reg(2)}}), 0) << "it is being copied";
   EXPECT_EQ(repair(a_.clock(), {{"k", 0, reg(2)}, {"a", 0, reg(2)}}), -1) << "malformed";
 }
