@@ -1,6 +1,7 @@
 // PUBLISH, SUBSCRIBE and their relatives. Messages go to the nodes that have a subscriber, and are not stored. Every
 // node knows the subscriptions of the others, so counting them needs no request.
 #include "gateway/acl/rights.hpp"
+#include "gateway/client/channel_message.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 
 namespace crema::gateway::resp {
@@ -16,6 +17,19 @@ result<void> check_queued_subscription(const call& c) {
   return {};
 }
 
+/// A message must not stand inside the reply to EXEC.
+void write_undelivered(call& c, writer& out) {
+  if (c.in_exec || c.client.info.on_sentinel_port)
+    return;
+  for (const auto& x : c.requests.port().take_undelivered(c.client.info.id)) {
+    if (c.client.subscribed(x->sharded ? subscription::shard : subscription::channel).count(x->channel) > 0)
+      write_message(out, *x, nullptr);
+    for (const auto& pattern : c.client.subscribed(subscription::pattern))
+      if (matches_pattern(*x, pattern).value_or(false))
+        write_message(out, *x, &pattern);
+  }
+}
+
 /// Each name has a reply of its own. The replies leave when the other nodes know the change.
 template <subscription Kind, bool On>
 result<void> change_subscriptions(call& c) {
@@ -26,6 +40,7 @@ result<void> change_subscriptions(call& c) {
     names.assign(c.client.subscribed(Kind).begin(), c.client.subscribed(Kind).end());
   std::string replies;
   writer out{replies, c.reply.resp3()};
+  write_undelivered(c, out);
   auto confirm = [&](const std::string* name) {
     const auto& info = c.client.info;
     out.push(3);

@@ -15,6 +15,7 @@
 namespace crema::gateway::resp {
 
 class connection;
+struct published;
 
 /// The reply is passed to `to->on_reply(sequence, part, ...)`.
 struct reply_address {
@@ -97,6 +98,8 @@ public:
   virtual void listen(connection& /*who*/, subscription /*kind*/, const std::string& /*name*/, bool /*on*/) {}
   /// Publishes to the subscribers at all nodes.
   virtual void send_to_channel(std::string name, std::string text, bool sharded) = 0;
+  /// The messages that are on their way to subscribers. The caller gives this client those that it has subscribed to.
+  virtual std::vector<std::shared_ptr<const published>> take_undelivered(uint64_t /*client*/) { return {}; }
   /// The tracking options of the connection have changed.
   virtual void follow_tracking(connection& /*who*/) {}
   /// Notes that a tracking client is about to read a key.

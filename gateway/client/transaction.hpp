@@ -14,6 +14,7 @@ struct transaction {
     size_t behind = 0; ///< So many of `commands`.
     protocol::strong::arguments args;
     std::string error; ///< Its reply, if it cannot be run.
+    bool is_deferrable = false;
   };
 
   bool open = false;   ///< Commands are queued until EXEC.

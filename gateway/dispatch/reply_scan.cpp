@@ -47,6 +47,8 @@ void reply_scan::begin_reply() {
   auto has_messages = head.what == commands::reply::kind::published;
   items_left_ = has_messages ? 1 : head.items;
   messages_left_ = has_messages ? head.items / 2 : 0;
+  if (has_messages && before_messages_)
+    before_messages_(replies_.size() - 1);
 }
 
 const commands::reply* reply_scan::read_report(size_t position) const {

@@ -17,6 +17,8 @@ public:
   reply_scan(client_state& client, requester& requests, client_reply& reply, size_t offset, size_t count,
              acl::user_ptr by);
 
+  /// Has `act` called with the position of each reply that has messages, before they are published.
+  void before_messages(std::function<void(size_t position)> act) { before_messages_ = std::move(act); }
   /// @returns false if the scan goes on. The completion of this command is then called again at its end.
   bool start(uint64_t sequence);
 
@@ -36,6 +38,7 @@ private:
   client_state& client_; // A connection lives until its requests are answered.
   requester& requests_;
   acl::user_ptr by_;
+  std::function<void(size_t)> before_messages_;
   std::shared_ptr<const std::string> encoded_;
   protocol::byte_reader in_;
   size_t count_;

@@ -79,6 +79,14 @@ public:
     add_written([&](writer& out) { std::exchange(step_.reply, nullptr)(out, findings_in(done)); });
     return add_rest(done.client, done.requests);
   }
+  /// Runs the PUBLISH commands that precede this reply of the primary, before a script's messages in it are published.
+  void run_ahead(client_state& client, requester& requests, size_t position) {
+    for (auto next = local_.begin() + static_cast<std::ptrdiff_t>(ahead_.size());
+         next != local_.end() && next->behind <= position && next->is_deferrable; ++next) {
+      writer out{ahead_.emplace_back()};
+      run_local(*next, client, requests, out);
+    }
+  }
   reply_steps take_steps() { return std::exchange(steps_, {}); }
   bool waits() const { return step_.reply != nullptr; }
   const peer_request& question() const { return step_.request; }
@@ -92,22 +100,25 @@ private:
     steps_.add(std::move(text));
   }
 
+  void run_local(const transaction::own_command& x, client_state& client, requester& requests, writer& out) {
+    if (!x.error.empty())
+      return out.error(x.error);
+    argument_views args{x.args.begin(), x.args.end()};
+    const auto* spec = find_command(args);
+    assert(spec != nullptr); // Only known commands are queued.
+    call c{client, requests, client.env, *spec, args, out};
+    c.in_exec = true;
+    c.postponed = &step_;
+    count_queued(client.stats, args.front());
+    execute(c);
+  }
+
   bool add_rest(client_state& client, requester& requests) {
     while (next_local_ < local_.size()) {
-      const auto& x = local_[next_local_++];
-      add_of_primary(std::min(x.behind, of_primary_.size()));
-      add_written([&](writer& out) {
-        if (!x.error.empty())
-          return out.error(x.error);
-        argument_views args{x.args.begin(), x.args.end()};
-        const auto* spec = find_command(args);
-        assert(spec != nullptr); // Only known commands are queued.
-        call c{client, requests, client.env, *spec, args, out};
-        c.in_exec = true;
-        c.postponed = &step_;
-        count_queued(client.stats, args.front());
-        execute(c);
-      });
+      auto i = next_local_++;
+      add_of_primary(std::min(local_[i].behind, of_primary_.size()));
+      add_written(
+          [&](writer& out) { i < ahead_.size() ? out.raw(ahead_[i]) : run_local(local_[i], client, requests, out); });
       if (waits())
         return false;
     }
@@ -139,6 +150,7 @@ private:
   }
 
   local_commands local_;
+  std::vector<std::string> ahead_;                       // The replies of the first local commands, from run_ahead().
   std::vector<std::pair<size_t, size_t>> measured_keys_; // For each MEMORY USAGE: its place, and the size of its key.
   std::shared_ptr<const std::string> encoded_;
   std::vector<std::string_view> of_primary_;
@@ -169,7 +181,7 @@ std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user
 }
 
 struct exec_completion {
-  exec_reply reply;
+  std::shared_ptr<exec_reply> reply; // The scan shares it, and goes on if the client leaves.
   acl::user_ptr by;
   bucket_id bucket;
   tracked_scripts scripts{};
@@ -177,12 +189,17 @@ struct exec_completion {
   std::vector<const command*> lookups{}; // For each command of the primary. Null: it is no read of keys.
 
   bool operator()(completion& done) {
-    if (reply.waits())
-      return write_or_ask(done, reply.resume(done));
+    if (reply->waits())
+      return write_or_ask(done, reply->resume(done));
     if (!scan) {
       scan = take_primary_reply(done, by, bucket);
-      if (!scan || !scan->start(done.sequence))
-        return !scan;
+      if (!scan)
+        return true;
+      scan->before_messages([own = reply, &client = done.client, &requests = done.requests](size_t position) {
+        own->run_ahead(client, requests, position);
+      });
+      if (!scan->start(done.sequence))
+        return false;
     }
     if (!scan->is_well_formed()) {
       done.out.error(undecodable_reply);
@@ -193,12 +210,12 @@ struct exec_completion {
     for (size_t i = 0; i < std::min(lookups.size(), replies.size()); ++i)
       if (lookups[i] != nullptr)
         count_lookup(done.client.stats, *lookups[i], replies[i]);
-    return write_or_ask(done,
-                        reply.begin(done.client, done.requests, done.out.resp3(), scan->encoded(), std::move(replies)));
+    return write_or_ask(
+        done, reply->begin(done.client, done.requests, done.out.resp3(), scan->encoded(), std::move(replies)));
   }
 
   bool write_or_ask(completion& done, bool is_complete) {
-    is_complete ? done.write_steps(reply.take_steps()) : done.requests.send({done.sequence, 0}, reply.question());
+    is_complete ? done.write_steps(reply->take_steps()) : done.requests.send({done.sequence, 0}, reply->question());
     return is_complete;
   }
 };
@@ -264,13 +281,13 @@ result<void> run_exec(call& c) {
     return {};
   }
   auto deferrable = multi.lines_up() ? multi.own : local_commands{};
-  exec_reply reply{std::move(multi.own), multi.commands};
+  auto reply = std::make_shared<exec_reply>(std::move(multi.own), multi.commands);
   if (multi.commands.empty() && multi.watched.empty()) {
-    if (reply.begin(c.client, c.requests, c.reply.resp3())) {
-      for (auto steps = reply.take_steps(); !steps.write_next(c.reply.out());) {
+    if (reply->begin(c.client, c.requests, c.reply.resp3())) {
+      for (auto steps = reply->take_steps(); !steps.write_next(c.reply.out());) {
       }
     } else {
-      auto question = reply.question();
+      auto question = reply->question();
       c.requests.ask(c, std::move(question), exec_completion{std::move(reply), c.client.user(), c.client.bucket().id});
     }
     return {};
@@ -358,10 +375,11 @@ result<void> queue_locally(call& c, std::string error) {
   auto& multi = c.client.multi;
   CREMA_CHECK(error.empty() ? add_to_transaction(c, c.args) : check_request_size(c.args, multi.bytes));
   multi.bytes += error.size();
-  multi.runs_alone = multi.runs_alone || (error.empty() && !c.spec.has(flag::deferrable));
+  auto is_deferrable = !error.empty() || c.spec.has(flag::deferrable);
+  multi.runs_alone = multi.runs_alone || !is_deferrable;
   multi.own.push_back({multi.commands.size(),
                        error.empty() ? commands::arguments(c.args.begin(), c.args.end()) : commands::arguments{},
-                       std::move(error)});
+                       std::move(error), is_deferrable});
   c.reply.simple("QUEUED");
   return {};
 }

@@ -10,6 +10,7 @@
 #include "gateway/resp/key_tracker.hpp"
 #include "gateway/resp/open_sockets.hpp"
 #include "gateway/resp/operator_seats.hpp"
+#include "gateway/resp/undelivered_messages.hpp"
 #include "gateway/resp/window.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -122,6 +123,9 @@ public:
   void watch_commands(connection& who, bool on) override;
   void listen(connection& who, subscription kind, const std::string& name, bool on) override;
   void send_to_channel(std::string channel, std::string text, bool sharded) override;
+  std::vector<undelivered_messages::message> take_undelivered(uint64_t client) override {
+    return undelivered_.take_for(client);
+  }
   void follow_tracking(connection& who) override;
   void track_key(uint64_t client, std::string_view key) override { tracking_.track_key(client, key); }
   uint64_t mark_changes() override { return tracking_.mark_changes(); }
@@ -209,6 +213,7 @@ private:
   std::atomic<bool> has_monitors_{false};
   by_subscription<listeners> listeners_, sentinel_listeners_;
   std::atomic<bool> has_listeners_{false};
+  undelivered_messages undelivered_;    // For `listeners_`.
   std::vector<client_socket*> touched_; // By the replies being handled.
   std::array<char, 65536> read_buffer_;
 };

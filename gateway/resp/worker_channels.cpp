@@ -1,6 +1,5 @@
 // A worker passes the messages of channels to those of its connections that have subscribed.
-#include "base/glob.hpp"
-#include "base/work_limit.hpp"
+#include "gateway/client/channel_message.hpp"
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
 
@@ -29,8 +28,10 @@ void worker::send_to_channel(std::string channel, std::string text, bool sharded
 }
 
 void worker::tell_listeners(const std::shared_ptr<const published>& x) {
-  if (x->to != published::ports::sentinel && has_listeners_)
-    post([this, x] { pass_on(*x, listeners_); });
+  if (x->to != published::ports::sentinel && has_listeners_) {
+    undelivered_.add(x);
+    post([this] { pass_on(*undelivered_.take_first(), listeners_); });
+  }
   if (x->to != published::ports::client)
     post([this, x] { pass_on(*x, sentinel_listeners_); });
 }
@@ -39,16 +40,9 @@ void worker::pass_on(const published& x, const by_subscription<listeners>& to) {
   std::set<client_socket*> told;
   auto tell = [&](const std::vector<client_socket*>& listeners, const std::string* pattern) {
     for (auto* s : listeners) {
-      if (s->closing())
+      if (s->closing() || undelivered_.is_taken_by(s->info().id))
         continue;
-      s->tell([&](writer& out) {
-        out.push(pattern != nullptr ? 4 : 3);
-        out.bulk(pattern != nullptr ? "pmessage" : x.sharded ? "smessage" : "message");
-        if (pattern != nullptr)
-          out.bulk(*pattern);
-        out.bulk(x.channel);
-        out.bulk(x.text);
-      });
+      s->tell([&](writer& out) { write_message(out, x, pattern); });
       told.insert(s);
     }
   };
@@ -57,11 +51,10 @@ void worker::pass_on(const published& x, const by_subscription<listeners>& to) {
     tell(found->second, nullptr);
   std::set<client_socket*> dropped; // Their pattern takes too long, and they must not miss a message unnoticed.
   for (const auto& one : to[subscription::pattern]) {
-    auto matches = false;
-    auto match = [&](work_meter& meter) { matches = protocol::glob_matches(one.first, x.channel, meter); };
-    if (!x.sharded && !within_work_limit(match))
+    auto matches = matches_pattern(x, one.first);
+    if (!matches)
       dropped.insert(one.second.begin(), one.second.end());
-    if (matches)
+    else if (*matches)
       tell(one.second, &one.first);
   }
   for (auto* s : dropped)

@@ -2,6 +2,7 @@
 
 import json
 import re
+import socket
 import subprocess
 import threading
 
@@ -153,3 +154,26 @@ class Channels(ClusterCase):
                 except TimeoutError:
                     return False
             wait_until(heard, SOON, "n2 hears what is published at n1")
+
+    def test_a_message_meets_the_subscriptions_of_the_moment_at_which_it_was_published(self):
+        (node,) = self.cluster(1, buckets=[{**APP[0], "n": 1}])
+        with socket.create_connection(("127.0.0.1", node.entry["resp_port"]), SOON) as client:
+            client.sendall(b"HELLO 3\r\nSUBSCRIBE old\r\nPSUBSCRIBE o*\r\nPUBLISH old early\r\nUNSUBSCRIBE old\r\nPUNSUBSCRIBE o*\r\n"
+                           b"SUBSCRIBE other\r\nPUBLISH new unheard\r\nSUBSCRIBE new\r\nPUBLISH new last\r\n")
+            received = b""
+            while b"last" not in received:
+                received += client.recv(1 << 16)
+        self.assertEqual(re.findall(rb"early|unheard|last|p?unsubscribe", received), [b"early", b"early", b"unsubscribe", b"punsubscribe", b"last"])
+
+    def test_the_messages_of_a_transaction_keep_their_order(self):
+        (node,) = self.cluster(1, buckets=[{**APP[0], "n": 1}])
+        script = "return redis.call('publish', 'news', ARGV[1])"
+        with node.client() as publisher, node.client() as subscriber:
+            subscriber.call("SUBSCRIBE", "news")
+            publisher.call("MULTI")
+            for i in range(0, 6, 2):
+                publisher.call("PUBLISH", "news", i)
+                publisher.call("EVAL", script, 1, "k", i + 1)
+            self.assertEqual(publisher.call("EXEC"), [1] * 6)
+            publisher.call("PUBLISH", "news", 6)
+            self.assertEqual([int(subscriber.read_reply()[2]) for _ in range(7)], list(range(7)))
