@@ -6,8 +6,8 @@ namespace crema {
 
 class lanes::own_thread {
 public:
-  explicit own_thread(caf::actor_system& system)
-      : loop_(&system, true), keeps_running_(loop_.make_supervisor()),
+  own_thread(caf::actor_system& system, size_t lane)
+      : loop_(&system, loop_of(system), lane), keeps_running_(loop_.make_supervisor()),
         thread_(config::start_thread("crema-lane", [this] { loop_.run(); })) {
     loop_.thread_id(thread_.get_id()); // Before anybody can give it work.
   }
@@ -34,7 +34,7 @@ private:
 
 lanes::lanes(caf::actor_system& system, size_t count) : system_(system) {
   for (size_t i = 0; i < count; ++i) {
-    auto& loop = count == 1 ? loop_of(system) : threads_.emplace_back(std::make_unique<own_thread>(system))->loop();
+    auto& loop = count == 1 ? loop_of(system) : threads_.emplace_back(std::make_unique<own_thread>(system, i))->loop();
     loops_.push_back(&loop);
     clients_.emplace_back(loop);
   }

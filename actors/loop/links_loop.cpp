@@ -26,14 +26,19 @@ thread_local links_loop* running_loop = nullptr; // This thread has its turn: th
 
 } // namespace
 
-links_loop::links_loop(caf::actor_system* system, bool shares_work)
+links_loop::links_loop(caf::actor_system* system)
     : default_multiplexer(system),
-      messages_max_(caf::get_or(system->config(), "scheduler.max-throughput", size_t{100})), shares_work_(shares_work) {
+      messages_max_(caf::get_or(system->config(), "scheduler.max-throughput", size_t{100})) {
 #ifdef CREMA_FAST_PATH
   if (caf::get_or(system->config(), direct_transport_key, false))
     fast_ = make_fast_path(*this);
 #endif
-  shares_work_ = shares_work_ && !fast_; // The handlers of its links do not call on_event().
+}
+
+links_loop::links_loop(caf::actor_system* system, links_loop& links, size_t lane) : links_loop(system) {
+  links_ = &links;
+  lane_ = lane;
+  shares_work_ = !fast_; // The handlers of its links do not call on_event().
 }
 
 links_loop::~links_loop() {
@@ -50,8 +55,9 @@ void links_loop::exec_later(caf::resumable* what) {
     return ready_.push_back(what);
   std::unique_lock lock{mutex_};
   arrived_.push_back(what);
-  if (!std::exchange(asleep_, false))
+  if (!asleep_)
     return;
+  wake_up();
   lock.unlock();
   if (shares_work_ && polled_loop != nullptr && polled_loop->shares_work_)
     polled_loop->unwoken_.push_back(this);
@@ -87,11 +93,14 @@ void links_loop::run_until(const std::atomic<bool>& ends, bool is_standby) {
 void links_loop::take_turn(bool is_standby) {
   turn_.lock();
   polled_loop = running_loop = this;
+  if (links_ != nullptr)
+    links_->gate_.on_work(lane_);
   may_block_ = !is_standby;
   awake_since_ = loop_timers::clock::now();
 }
 
 void links_loop::end_turn() {
+  report_turn(false);
   polled_loop = running_loop = nullptr;
   turn_.unlock();
 }
@@ -115,7 +124,7 @@ void links_loop::on_event(bool is_of_client) {
     running_loop = this;
     awake_since_ = loop_timers::clock::now();
     std::lock_guard lock{mutex_};
-    asleep_ = false;
+    wake_up();
   }
   client_events_ += is_of_client ? 1 : 0;
 }
@@ -149,8 +158,7 @@ void links_loop::work_once() {
     }
     now_.clear();
   }
-  send();
-  timers_.arm();
+  timers_.arm(send());
   handle_internal_events();
   dead_.clear();
   has_socket_changes_ = false;
@@ -181,7 +189,7 @@ bool links_loop::work_as_helper(const links_loop& helper) {
 bool links_loop::take(work& to) {
   to.swap(ready_);
   std::lock_guard lock{mutex_};
-  asleep_ = false;
+  wake_up();
   to.insert(to.begin(), arrived_.begin(), arrived_.end()); // What an actor has posted while away precedes its return.
   arrived_.clear();
   return !to.empty();
@@ -203,19 +211,43 @@ void links_loop::send_later(wide_scribe& x) {
   to_send_.emplace_back(&x);
 }
 
-void links_loop::send() {
-  for (size_t i = 0; i < to_send_.size(); ++i)
-    to_send_[i]->send();
-  to_send_.clear();
+void links_loop::call_with_output(std::function<void()> call) {
+  if (links_ == nullptr)
+    return call();
+  links_->post([links = links_, call = std::move(call)] { links->calls_with_output_.push_back(call); });
+}
+
+std::optional<output_gate::time_point> links_loop::send() {
+  auto has_output = !to_send_.empty() || !calls_with_output_.empty();
+  auto held_until = has_output ? gate_.holds_until(loop_timers::clock::now()) : std::nullopt;
+  if (!held_until) {
+    for (size_t i = 0; i < to_send_.size(); ++i)
+      to_send_[i]->send();
+    to_send_.clear();
+    for (const auto& call : std::exchange(calls_with_output_, {}))
+      call();
+  }
   if (fast_)
     fast_->flush();
+  return held_until;
+}
+
+/// @pre the mutex is held.
+void links_loop::wake_up() {
+  if (std::exchange(asleep_, false) && links_ != nullptr)
+    links_->gate_.on_work(lane_);
+}
+
+void links_loop::report_turn(bool has_work) {
+  if (links_ != nullptr && links_->gate_.on_turn_ended(lane_, has_work))
+    links_->alarm_.ring();
 }
 
 bool links_loop::fall_asleep() {
-  if (!ready_.empty())
-    return false;
   std::lock_guard lock{mutex_};
-  return asleep_ = arrived_.empty();
+  asleep_ = ready_.empty() && arrived_.empty();
+  report_turn(!asleep_);
+  return asleep_;
 }
 
 links_loop& loop_of(caf::actor_system& system) { return static_cast<links_loop&>(system.middleman().backend()); }

@@ -14,6 +14,7 @@
 #include "actors/loop/loop_alarm.hpp"
 #include "actors/loop/loop_standby.hpp"
 #include "actors/loop/loop_timers.hpp"
+#include "actors/loop/output_gate.hpp"
 
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/resumable.hpp>
@@ -35,8 +36,10 @@ constexpr caf::string_view direct_transport_key{"crema.direct-transport"};
 
 class links_loop final : public caf::io::network::default_multiplexer {
 public:
-  /// @param shares_work it helps other such loops, and lets them help. All its handlers must call on_event().
-  explicit links_loop(caf::actor_system* system, bool shares_work = false);
+  explicit links_loop(caf::actor_system* system);
+  /// The loop of one of several lanes. It helps the others, and lets them help. All its handlers must call on_event().
+  /// @param links outlives it.
+  links_loop(caf::actor_system* system, links_loop& links, size_t lane);
   links_loop(const links_loop&) = delete;
   links_loop& operator=(const links_loop&) = delete;
   ~links_loop() override;
@@ -52,6 +55,8 @@ public:
   /// takes much longer, a standby thread runs the loop meanwhile.
   /// @returns false, and does nothing, if the loop is busy or has served several clients since the last request.
   bool try_blocking_call(std::function<void()> call);
+  /// Has a short call made with the next output of the node (output_gate.hpp). A node's only lane makes it at once.
+  void call_with_output(std::function<void()> call);
   /// On its thread: x->send() is called before the loop looks for news.
   void send_later(wide_scribe& x);
   /// On its thread: destroys it when the kernel tells of its socket no more, which it is to have been asked.
@@ -80,7 +85,10 @@ private:
   /// @returns false if the loop's own thread has to go on.
   bool work_as_helper(const links_loop& helper);
   bool has_spare_time() const;
-  void send();
+  /// @returns the time at which it has to be called again, if the output is held back.
+  std::optional<output_gate::time_point> send();
+  void wake_up();
+  void report_turn(bool has_work);
   /// @returns whether the loop may wait: who adds work from now on rings the alarm.
   bool fall_asleep();
 
@@ -91,7 +99,11 @@ private:
   loop_timers timers_{*this};
   loop_alarm alarm_{*this};
   std::unique_ptr<fast_path> fast_;
-  bool shares_work_, has_socket_changes_ = false;
+  bool shares_work_ = false, has_socket_changes_ = false;
+  links_loop* links_ = nullptr; // Set in the loop of one of several lanes.
+  size_t lane_ = 0;
+  output_gate gate_; // These two are used in the loop of the links.
+  std::vector<std::function<void()>> calls_with_output_;
   std::mutex turn_;
 
   // For the thread that polls.

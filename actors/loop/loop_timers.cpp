@@ -29,8 +29,8 @@ void loop_timers::add(clock::time_point due, caf::weak_actor_ptr to, caf::messag
   timers_.emplace(due, timer{std::move(to), std::move(what)});
 }
 
-void loop_timers::arm() {
-  auto first = timers_.empty() ? std::nullopt : std::optional{timers_.begin()->first};
+void loop_timers::arm(std::optional<clock::time_point> latest) {
+  auto first = timers_.empty() || (latest && *latest < timers_.begin()->first) ? latest : timers_.begin()->first;
   if (!std::exchange(rings_, false) && first == armed_)
     return;
   armed_ = first;

@@ -23,8 +23,8 @@ public:
 
   /// It is dropped if the actor is gone by then.
   void add(clock::time_point due, caf::weak_actor_ptr to, caf::message what);
-  /// Before the loop waits: has the kernel wake it for the first one.
-  void arm();
+  /// Before the loop waits: has the kernel wake it for the first one, or at `latest`.
+  void arm(std::optional<clock::time_point> latest = {});
 
 private:
   void handle_event(caf::io::network::operation op) override;

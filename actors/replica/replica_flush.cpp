@@ -101,6 +101,14 @@ void want_reminder(replica_self self) {
     self->remind(due ? std::clamp(*due - st.env->own_time(), least, most) : most, caf::make_message(reminder{}));
 }
 
+std::optional<shard::sync_lane> lane_for_sync(replica_self self) {
+  auto* loop = self->running_loop();
+  if (loop == nullptr)
+    return std::nullopt;
+  return shard::sync_lane{[loop](auto call) { return loop->try_blocking_call(std::move(call)); },
+                          [loop](auto start) { loop->call_with_output(std::move(start)); }};
+}
+
 void end_pause(replica_state& st) {
   st.paused.end();
   st.jobs.on_pause_ended();
@@ -171,9 +179,7 @@ void do_flush(replica_self self) {
   send_all(self);
   auto routine = st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
   if (done.ok() && st.work->needs_sync())
-    st.work->begin_sync(told_by<store_has_synced>(self), [self](std::function<void()> sync) {
-      return self->running_loop() != nullptr && self->running_loop()->try_blocking_call(std::move(sync));
-    });
+    st.work->begin_sync(told_by<store_has_synced>(self), lane_for_sync(self));
   if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.
     st.senders.clear();
   if (done.ok())

@@ -210,7 +210,7 @@ storage::status shard::write_and_answer(const answer_fn& answer) {
   return {};
 }
 
-void shard::begin_sync(const std::function<void(storage::status)>& done, const try_call_fn& try_on_lane) {
+void shard::begin_sync(const std::function<void(storage::status)>& done, const std::optional<sync_lane>& lane) {
   constexpr std::chrono::milliseconds quick_sync_max{2};
   commit_.begin_sync();
   probes_disk_ = false;
@@ -224,8 +224,11 @@ void shard::begin_sync(const std::function<void(storage::status)>& done, const t
   };
   // Other requests would have to wait for the lane.
   auto is_alone = std::exchange(ops_since_sync_, 0) <= 1 && env_->shared->leases.last_sync_time() < quick_sync_max;
-  if (!is_alone || !try_on_lane || !try_on_lane([store = commit_.shared_store(), on_end] { on_end(store->sync()); }))
-    commit_.store().sync_later(on_end);
+  const auto& store = commit_.shared_store();
+  if (!lane)
+    store->sync_later(on_end);
+  else if (!is_alone || !lane->try_blocking_call([store, on_end] { on_end(store->sync()); }))
+    lane->call_with_output([store, on_end] { store->sync_later(on_end); });
 }
 
 void shard::on_synced(const answer_fn& answer) {

@@ -87,11 +87,15 @@ public:
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer);
   /// True if step 4 is due. False during a sync, and while a batch is stalled, because a sync would not cover it.
   bool needs_sync() const;
-  /// Takes over a short blocking call, or returns false.
-  using try_call_fn = std::function<bool(std::function<void()> call)>;
+  /// The lane of the caller, if it is on one.
+  struct sync_lane {
+    /// Is offered the sync of a lone write to a quick disk, which saves two switches of threads.
+    std::function<bool(std::function<void()> call)> try_blocking_call;
+    /// Starts any other sync, at a moment at which it also covers the writes of other lanes.
+    std::function<void(std::function<void()> start)> call_with_output;
+  };
   /// Starts step 4 in the background. `done` is called from any thread, and the caller must then call on_synced().
-  /// @param try_on_lane is offered the sync of a lone write to a quick disk, which saves two switches of threads.
-  void begin_sync(const std::function<void(storage::status)>& done, const try_call_fn& try_on_lane = {});
+  void begin_sync(const std::function<void(storage::status)>& done, const std::optional<sync_lane>& lane = {});
   void on_synced(const answer_fn& answer);
   bool syncing() const { return commit_.syncing(); }
   // Strong partitions, whose replicas exchange log messages.

@@ -114,6 +114,18 @@ TEST_F(LinksLoop, GoesOnWhileABlockingCallHangs) {
   }
 }
 
+TEST_F(LinksLoop, SendsOutputWhileAnotherLaneIsBlocked) {
+  std::promise<void> blocked, sent, ended;
+  lane(1).post([&] {
+    blocked.set_value();
+    sent.get_future().wait();
+    ended.set_value();
+  });
+  blocked.get_future().wait();
+  lane(0).post([&] { lane(0).call_with_output([&] { sent.set_value(); }); });
+  EXPECT_EQ(ended.get_future().wait_for(60s), std::future_status::ready);
+}
+
 TEST_F(LinksLoop, MakesNoBlockingCallWhileItHasSeveralClients) {
   std::promise<bool> taken;
   lane(0).post([&] {
