@@ -22,7 +22,7 @@ size_t hash_of(std::string_view script) { return std::hash<std::string_view>{}(s
 
 } // namespace
 
-script_runner::script_runner(limits l) : limits_(l) {}
+script_runner::script_runner(limits l) : limits_(std::move(l)) {}
 script_runner::~script_runner() = default;
 
 bool script_runner::is_slow(std::string_view script) const { return has_slow() && slow_.count(hash_of(script)) > 0; }

@@ -20,6 +20,8 @@ struct script_limits {
   size_t memory_bytes_max = size_t{192} << 20;
   std::chrono::milliseconds time_max{2000};
   std::chrono::milliseconds inline_time_max{20}; ///< An inline run that takes longer is repeated in slices.
+  /// The clock for these two.
+  std::function<std::chrono::nanoseconds()> now = [] { return std::chrono::steady_clock::now().time_since_epoch(); };
 
   /// For scripts that run on a sliced_thread, whose owner ends them.
   static script_limits until_cancelled() {

@@ -65,7 +65,7 @@ void script_watch::begin(lua_State* lua, bool runs_inline) {
   keys_bytes_ = bytes_since_look_ = 0;
   bytes_max_ = heap_bytes_ + limits_.memory_bytes_max;
   instructions_ = 0;
-  deadline_ = clock::now() + (runs_inline ? limits_.inline_time_max : limits_.time_max);
+  deadline_ = limits_.now() + (runs_inline ? limits_.inline_time_max : limits_.time_max);
   instructions_max_ = runs_inline ? inline_instructions_max : limits_.instructions_max;
   set_hook(lua);
 }
@@ -93,7 +93,7 @@ bool script_watch::has_room(size_t more_bytes) {
 }
 
 bool script_watch::has_time() {
-  if (clock::now() >= deadline_)
+  if (limits_.now() >= deadline_)
     stop(cause::time);
   if (goes_on_ != nullptr && !(*goes_on_)())
     stop(cause::failure);

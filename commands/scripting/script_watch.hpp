@@ -21,7 +21,7 @@ class script_watch {
 public:
   enum class cause : uint8_t { none, instructions, memory, time, failure };
 
-  explicit script_watch(const script_limits& limits) : limits_(limits) {}
+  explicit script_watch(script_limits limits) : limits_(std::move(limits)) {}
   /// Memory for lua_newstate(); @param watch a script_watch.
   static void* allocate(void* watch, void* block, size_t old_bytes, size_t bytes);
   static script_watch& of(lua_State* lua);
@@ -58,7 +58,6 @@ public:
   std::string verdict() const;
 
 private:
-  using clock = std::chrono::steady_clock;
   static void count(lua_State* lua, lua_Debug* where);
   void set_hook(lua_State* lua) const;
   bool grants(size_t more_bytes);
@@ -72,7 +71,7 @@ private:
   size_t bytes_since_look_ = 0; // At the clock.
   std::optional<std::pair<char*, size_t>> library_input_;
   uint64_t frees_ = 0, instructions_ = 0, instructions_max_ = 0;
-  clock::time_point deadline_;
+  std::chrono::nanoseconds deadline_{};
 };
 
 } // namespace crema

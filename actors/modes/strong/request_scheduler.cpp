@@ -55,6 +55,12 @@ bool waits_for_other_partitions(const protocol::strong::waiting_request& request
          context.env().own_time() < request.received + wait_max && !read_only(request.command.what);
 }
 
+script_limits limits_of_scripts(const node_env& env) {
+  auto limits = script_limits::until_cancelled();
+  limits.now = [&env] { return env.own_time().time_since_epoch(); };
+  return limits;
+}
+
 /// Advances `last` to the next key of a map that is not empty, and starts again after the last one.
 template <class Map>
 auto next_after(const Map& all, vnode_id& last) {
@@ -84,7 +90,7 @@ replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::a
 }
 
 request_scheduler::request_scheduler(shard_context context, held_partitions& held)
-    : context_(context), held_(held), scripts_(script_limits::until_cancelled()), sliced_(context.env()) {
+    : context_(context), held_(held), scripts_(limits_of_scripts(context.env())), sliced_(context.env()) {
   scripts_.know_client_commands([this](std::string_view name, bool is_called) {
     auto* gateway = context_.env().shared->gateway.load();
     return gateway != nullptr && gateway->is_client_command(name, is_called);

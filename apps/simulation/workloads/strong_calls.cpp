@@ -104,6 +104,7 @@ void run_request(world& w, size_t node, bucket_id bucket, const std::string& key
   r.key = key;
   r.value = protocol::strong::encode(what);
   r.read_only = protocol::strong::read_only(what);
+  r.needs_outcome = protocol::strong::has_script(what);
   const auto* settings = w.rings().front().ring->find_bucket(bucket);
   r.crosses = settings != nullptr && !settings->in_one_partition && names_other_slots(what, key);
   auto end = [&w, done](const result<commands::reply>& told) { w.after({}, [done, told] { done(told); }); };

@@ -21,6 +21,7 @@ transaction_clients::transaction_clients(world& w, random_stream random, sim_tim
 
 void transaction_clients::begin_group() {
   groups_.push_back(fmt::format("t{}-{}:", groups_.size(), random_.below(1000)));
+  scripts_in_4_ = random_.one_in(2) ? 0 : random_.between(1, 4);
 }
 
 size_t transaction_clients::any_member() {
@@ -237,11 +238,14 @@ void transaction_clients::send(size_t node, std::vector<commands::arguments> all
   std::string text = watched.empty() ? "" : "WATCH " + watched.front().key + ";";
   for (const auto& command : all)
     text += fmt::format("{:.40};", fmt::format("{}", fmt::join(command, " ")));
-  auto number = invoke(node, text);
-  history_.requests[number].appends = appended_keys(all);
   auto is_transaction = all.size() > 1 || !watched.empty();
+  auto is_script = is_transaction && watched.empty() && random_.below(4) < scripts_in_4_ &&
+                   none_of(all, [](const auto& x) { return x[0] == protocol::strong::internal::name::watch; });
+  auto number = invoke(node, is_script ? "script: " + text : text);
+  history_.requests[number].appends = appended_keys(all);
   protocol::strong::request sent{std::move(all), is_transaction, std::move(watched)};
-  run_request(w_, node, sharded_bucket, sent.commands[0][1], sent, [this, number, sent, done](const outcome& told) {
+  auto what = is_script ? protocol::strong::request{{as_script(sent.commands)}, false, {}} : sent;
+  run_request(w_, node, sharded_bucket, sent.commands[0][1], what, [this, number, sent, done](const outcome& told) {
     note_reply(number, sent, told);
     if (done)
       done(number, told);

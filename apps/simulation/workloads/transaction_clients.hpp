@@ -1,5 +1,6 @@
 // Clients whose requests cross the partitions of the sharded bucket, beside requests for one key, listings and backup
-// cuts. They come in bursts on one group of keys (transaction_commands.hpp), which changes every few seconds.
+// cuts. They come in bursts on one group of keys (transaction_commands.hpp), which changes every few seconds. In
+// half of the groups, some transactions are scripts that leave all but one of their keys undeclared.
 #pragma once
 
 #include "apps/simulation/faults/faults.hpp"
@@ -54,7 +55,8 @@ private:
   sim_time pause_max_;
   bool stopped_;
   std::vector<std::string> groups_;
-  size_t contenders_ = 0; // The open requests of contend().
+  uint64_t scripts_in_4_ = 0; // The share of the last group's transactions that are sent as scripts.
+  size_t contenders_ = 0;     // The open requests of contend().
   serial_history history_;
 };
 

@@ -39,6 +39,8 @@ private:
   std::string group_, element_;
 };
 
+/// A script that runs the commands and returns their replies. It declares only the first key of the first one.
+commands::arguments as_script(const std::vector<commands::arguments>& all);
 /// The checked keys that these commands append to.
 std::vector<std::string> appended_keys(const std::vector<commands::arguments>& all);
 /// The observations of checked keys in a command's reply.
