@@ -2,10 +2,16 @@
 
 namespace crema {
 
+/// The next round does not wait for a long one. With slow disks it hardly waits, because its entries have to reach the
+/// backups before their next sync begins.
 bool write_rounds::is_under_way() const {
-  constexpr std::chrono::milliseconds round_max{10}; // The next round does not wait for a longer one.
-  return context_.env().own_time() < began_ + round_max &&
-         any_of(held_.busy, [](const held_partition* x) { return x->in_round && x->partition->awaits_others(); });
+  constexpr std::chrono::milliseconds round_max{10}, slow_sync{5}, slow_round_max{1};
+  auto age = context_.env().own_time() - began_;
+  return age < round_max && any_of(held_.busy, [&](const held_partition* x) {
+           return x->in_round && x->partition->awaits_others() &&
+                  (age < slow_round_max || !needs_fsync(*x) ||
+                   context_.env().shared->leases.last_sync_time() < slow_sync);
+         });
 }
 
 void write_rounds::collect() {
