@@ -164,6 +164,7 @@ add_test(NAME layers.no_include_points_up COMMAND ${Python3_EXECUTABLE} ${CMAKE_
 add_test(NAME layers.the_check_finds_a_forbidden_include COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layers/check_layers.py --self-test)
 add_test(NAME spec.lock_modes_hold_and_each_rule_is_needed COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/lock_modes.py)
 add_test(NAME spec.group_rules_hold_and_each_is_needed COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/groups.py)
+add_test(NAME spec.strong_cursor_holds_and_each_rule_is_needed COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/strong_changes.py)
 add_test(NAME spec.sharding_switch_holds_and_each_rule_is_needed COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/sharding_switch.py)
 add_test(NAME spec.causal_rules_hold_and_each_is_needed COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/spec/causal.py)
 add_test(NAME docs.pages_are_readable_and_links_lead_somewhere COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/docs/check_docs.py ${PROJECT_SOURCE_DIR})
