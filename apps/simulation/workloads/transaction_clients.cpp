@@ -244,7 +244,7 @@ void transaction_clients::send(size_t node, std::vector<commands::arguments> all
   auto number = invoke(node, is_script ? "script: " + text : text);
   history_.requests[number].appends = appended_keys(all);
   protocol::strong::request sent{std::move(all), is_transaction, std::move(watched)};
-  auto what = is_script ? protocol::strong::request{{as_script(sent.commands)}, false, {}} : sent;
+  auto what = is_script ? protocol::strong::request{{as_script(sent.commands, random_.one_in(3))}, false, {}} : sent;
   run_request(w_, node, sharded_bucket, sent.commands[0][1], what, [this, number, sent, done](const outcome& told) {
     note_reply(number, sent, told);
     if (done)

@@ -88,11 +88,12 @@ std::vector<transaction_commands::command> transaction_commands::change_index() 
   return {{"LPUSH", group_ + 'i', group_ + letters[0], group_ + letters[1]}, {"LTRIM", group_ + 'i', "0", "1"}};
 }
 
-commands::arguments as_script(const std::vector<commands::arguments>& all) {
+commands::arguments as_script(const std::vector<commands::arguments>& all, bool is_long) {
   constexpr const char* script = "local replies, i = {}, 1 while i <= #ARGV do local last = i + ARGV[i] "
                                  "replies[#replies + 1] = redis.call(unpack(ARGV, i + 1, last)) i = last + 1 end "
                                  "return replies";
-  commands::arguments args{"eval", script, "1", all.front().at(1)};
+  commands::arguments args{"eval", std::string{is_long ? "for _ = 1, 12000 do end " : ""} + script, "1",
+                           all.front().at(1)};
   for (const auto& command : all) {
     args.push_back(std::to_string(command.size()));
     args.insert(args.end(), command.begin(), command.end());

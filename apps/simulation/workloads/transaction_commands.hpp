@@ -40,7 +40,8 @@ private:
 };
 
 /// A script that runs the commands and returns their replies. It declares only the first key of the first one.
-commands::arguments as_script(const std::vector<commands::arguments>& all);
+/// @param is_long it has too many instructions to run inline.
+commands::arguments as_script(const std::vector<commands::arguments>& all, bool is_long);
 /// The checked keys that these commands append to.
 std::vector<std::string> appended_keys(const std::vector<commands::arguments>& all);
 /// The observations of checked keys in a command's reply.
