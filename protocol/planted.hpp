@@ -165,6 +165,7 @@ namespace crema::protocol {
   BUG(undeclared_key_unlocked) \
   BUG(shared_lock_ignored) \
   BUG(grant_uncommitted) \
+  BUG(confirmed_before_commit) \
   BUG(younger_attempt_waits) \
   BUG(overtaken_attempt_waits) \
   BUG(lost_grant_accepted) \

@@ -18,7 +18,7 @@ void tell_pace(protocol::strong::round_pace& pace, const protocol::strong::trans
   using kind = protocol::strong::transaction_message::kind;
   if (m.what == kind::commit)
     pace.on_resolution(now);
-  else if (m.what == kind::prepare || m.what == kind::confirm || m.locks.whole_partition)
+  else if (m.what == kind::prepare || m.what == kind::confirm || m.locks.whole_partition || m.awaits_commit())
     pace.on_awaited();
 }
 

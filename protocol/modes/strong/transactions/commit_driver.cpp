@@ -76,13 +76,27 @@ void commit_driver::prepare(attempt_id id, partition_id at, std::string changes)
   call({message_kind::prepare, id, at}, std::move(changes));
 }
 
-void commit_driver::confirm(attempt_id id, partition_id at) { call({message_kind::confirm, id, at}, {}); }
+void commit_driver::confirm(attempt_id id, partition_id at) {
+  auto& x = attempts_.at(id);
+  if (x.unconfirmed.empty())
+    for (auto other : x.uncommitted)
+      call({message_kind::lock, id, other}, {});
+  x.unconfirmed.push_back(at);
+  confirm_if_committed(id, x);
+}
+
+void commit_driver::confirm_if_committed(attempt_id id, running_attempt& x) {
+  if (x.uncommitted.empty())
+    for (auto at : std::exchange(x.unconfirmed, {}))
+      call({message_kind::confirm, id, at}, {});
+}
 
 void commit_driver::call(transaction_message m, std::string data) {
   auto& x = attempts_.at(m.attempt);
   auto& to = x.callees[m.participant];
   assert(!to.is_prepared);
   m.age = x.age;
+  m.asks_if_committed = !planted(bug::confirmed_before_commit);
   m.sequence = ++to.sequence;
   m.data = std::move(data);
   to.calls.push_back(std::move(m));
@@ -170,6 +184,12 @@ void commit_driver::on_answer(running_attempt& x, transaction_message m) {
   from.busy.reset();
   if (m.what == message_kind::granted) {
     from.grant = m.grant;
+    if (m.is_uncommitted)
+      x.uncommitted.insert(m.participant);
+    else
+      x.uncommitted.erase(m.participant);
+    if (!x.unconfirmed.empty()) // This was a call of confirm(), which the attempt does not know of.
+      return confirm_if_committed(m.attempt, x);
   } else if (m.what == message_kind::vote) {
     from.may_hold = from.is_prepared = asked == message_kind::prepare;
   } else {

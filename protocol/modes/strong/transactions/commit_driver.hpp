@@ -3,6 +3,8 @@
 //
 // Invariants:
 //   * Each call is answered at most once. The calls of an attempt to one partition are carried out in their order.
+//   * No lock is confirmed, and thereby released, before all that the attempt has read is committed. Otherwise a write
+//     could follow the attempt, and a later read could miss a write that the attempt has seen.
 //   * No participant hears of a commit before the commit record is committed.
 //   * The commit record stays until every participant has committed the changes. Without one, an ended attempt has
 //     aborted.
@@ -103,6 +105,8 @@ private:
     std::optional<std::pair<partition_id, lock_set>> yielded{};
     std::optional<lease_instant> stalled_since{};
     request_history past{};
+    std::set<partition_id> uncommitted{};    // By their last grants.
+    std::vector<partition_id> unconfirmed{}; // Their `confirm` waits for those.
   };
   struct decision {
     std::string record_name;
@@ -114,6 +118,7 @@ private:
   attempt_id add(attempt_age age);
   void call(transaction_message m, std::string data);
   void send_first(callee& to);
+  void confirm_if_committed(attempt_id id, running_attempt& x);
   void on_answer(running_attempt& x, transaction_message m);
   void on_failed_upgrade(running_attempt& x, const lock_set& contended);
   bool is_long(attempt_id id) const;

@@ -146,6 +146,8 @@ void participant::on_verdict(const lock_table::verdict& x) {
     drop(x.to.attempt);
   } else if (own.call.locks.whole_partition && leader_.committed() < keys_.open.newest()) {
     postponed_.add(keys_.open.newest(), {x.to.attempt, own.grant}); // A snapshot would lack the open entry.
+  } else if (own.call.awaits_commit() && leader_.committed() < own.read_upto) {
+    postponed_.add(own.read_upto, {x.to.attempt, own.grant});
   } else {
     make_ready(own);
   }
@@ -192,7 +194,9 @@ void participant::run_query(holder& x, wall_time wall, lease_instant now, reques
     x.call.locks = std::move(conflict.needs);
     return keys_.locks.request(x.owner, x.call.locks, false);
   }
-  x.read_upto = keys_.open.newest();
+  if (!x.call.awaits_commit())
+    x.read_upto = keys_.open.newest();
+  told.is_uncommitted = x.call.asks_if_committed && leader_.committed() < x.read_upto;
   send_answer(x, std::move(told), now);
 }
 

@@ -3,12 +3,14 @@
 //   header   u8 kind | attempt | varint participant | varint sequence | varint term | varint grant | varint silent + 1
 //            | for a lock or yield: locks | varint arrived | u64 client | varint number | u8 holds nothing
 //   attempt  varint home | varint term | varint number
-//   locks    u8 1: whole partition, 2: shared, 4: upgradable keys, 8: after offers | varint count | bytes key ...
+//   locks    u8 1: whole partition, 2: shared, 4: upgradable keys, 8: after offers, 16: asks if committed |
+//            varint count | bytes key ...
 //   data     for `ask` and `running`: nothing, or varint busy
 //
 // Upgradable keys come first, and a repetition of the first one ends them. Releases before first_with_lock_modes ignore
 // the flags 4 and 8 and the busy partition. So they take all these locks for exclusive, which needs no upgrade.
-// A grant has its time in place of the silent partition, which those releases ignore there.
+// A grant has its time in place of the silent partition, which those releases ignore there. Its highest bit says
+// "uncommitted", and is set only for a home that has asked.
 #include "protocol/modes/strong/transactions/transaction_message.hpp"
 
 #include "base/bytes.hpp"
@@ -17,6 +19,9 @@
 namespace crema::protocol::strong {
 
 namespace {
+
+constexpr uint8_t asks_if_committed_flag = 16;
+constexpr uint64_t uncommitted_bit = uint64_t{1} << 63;
 
 bool names_locks(const transaction_message& m) {
   return m.what == transaction_message::kind::lock || m.what == transaction_message::kind::yield;
@@ -45,8 +50,9 @@ void write_attempt(byte_writer& out, const attempt_id& x) {
 
 attempt_id read_attempt(byte_reader& in) { return {static_cast<partition_id>(in.varint()), in.varint(), in.varint()}; }
 
-void write_locks(byte_writer& out, const lock_set& x) {
-  out.u8((x.whole_partition ? 1 : 0) | (x.shared ? 2 : 0) | (x.upgradable.empty() ? 0 : 4) | (x.after_offers ? 8 : 0));
+void write_locks(byte_writer& out, const lock_set& x, uint8_t further_flags) {
+  out.u8(further_flags | (x.whole_partition ? 1 : 0) | (x.shared ? 2 : 0) | (x.upgradable.empty() ? 0 : 4) |
+         (x.after_offers ? 8 : 0));
   auto has_both = !x.upgradable.empty() && !x.keys.empty();
   out.varint(x.upgradable.size() + (has_both ? 1 : 0) + x.keys.size());
   for (const auto& key : x.upgradable)
@@ -86,11 +92,11 @@ log_message to_log_message(transaction_message m) {
   out.varint(m.grant.term);
   out.varint(m.grant.index);
   if (m.what == transaction_message::kind::granted)
-    out.varint(m.expired_until_ms);
+    out.varint(m.expired_until_ms | (m.is_uncommitted ? uncommitted_bit : 0));
   else
     out.varint(m.silent ? *m.silent + 1U : 0U);
   if (names_locks(m)) {
-    write_locks(out, m.locks);
+    write_locks(out, m.locks, m.asks_if_committed ? asks_if_committed_flag : 0);
     out.varint(m.age.arrived_ms);
     out.u64(m.age.request.client);
     out.varint(m.age.request.number);
@@ -109,11 +115,14 @@ std::optional<transaction_message> transaction_in(const log_message& m) {
   transaction_message x{static_cast<transaction_message::kind>(in.u8()), read_attempt(in),
                         static_cast<partition_id>(in.varint()), in.varint()};
   x.grant = {in.varint(), in.varint()};
-  if (x.what == transaction_message::kind::granted)
-    x.expired_until_ms = in.varint();
-  else if (auto silent = in.varint(); silent != 0)
-    x.silent = static_cast<partition_id>(silent - 1);
+  if (auto number = in.varint(); x.what == transaction_message::kind::granted) {
+    x.expired_until_ms = number & ~uncommitted_bit;
+    x.is_uncommitted = (number & uncommitted_bit) != 0;
+  } else if (number != 0) {
+    x.silent = static_cast<partition_id>(number - 1);
+  }
   if (names_locks(x)) {
+    x.asks_if_committed = (byte_reader{in}.u8() & asks_if_committed_flag) != 0;
     x.locks = read_locks(in);
     x.age = {in.varint(), {in.u64(), in.varint()}};
     x.holds_nothing = in.u8() != 0;

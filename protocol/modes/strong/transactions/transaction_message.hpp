@@ -4,8 +4,8 @@
 //   home          lock ──▶            prepare ──▶         commit ──▶
 //   participant          granted ──▶            vote ──▶           resolved ──▶
 //
-// An attempt that changes nothing ends with `confirm` and `vote`. Lock, prepare and confirm are *calls*: home repeats
-// them until they are answered, and a participant carries each out at most once.
+// An attempt that changes nothing ends with `confirm` and `vote`, once all that it has read is committed. Lock, prepare
+// and confirm are *calls*: home repeats them until they are answered, and a participant carries each out at most once.
 #pragma once
 
 #include "base/large_buffer.hpp"
@@ -83,8 +83,12 @@ struct transaction_message {
   shared_bytes data{}; ///< The sender keeps a copy until it has an answer.
   /// ask: the call waits for a long request of this partition. running: the attempt itself is that request.
   std::optional<partition_id> busy{};
-  uint64_t expired_until_ms = 0; ///< granted: see replica_parts::expiry_time(). Older releases send 0.
+  uint64_t expired_until_ms = 0;  ///< granted: see replica_parts::expiry_time(). Older releases send 0.
+  bool asks_if_committed = false; ///< lock: home understands `is_uncommitted`.
+  bool is_uncommitted = false;    ///< granted: what the attempt has read here may not be committed yet.
 
+  /// True for a later lock call without locks and query. It is granted when the attempt's reads are committed.
+  bool awaits_commit() const { return what == kind::lock && sequence > 1 && locks.empty() && data.empty(); }
   /// True if a participant can give this answer to a call of that kind.
   bool can_answer(kind call) const;
   bool is_for_home() const { return what >= kind::granted; }
@@ -102,7 +106,7 @@ std::optional<transaction_message> transaction_in(const log_message& m);
 
 void write_attempt(byte_writer& out, const attempt_id& x);
 attempt_id read_attempt(byte_reader& in);
-void write_locks(byte_writer& out, const lock_set& x);
+void write_locks(byte_writer& out, const lock_set& x, uint8_t further_flags = 0);
 lock_set read_locks(byte_reader& in);
 
 } // namespace crema::protocol::strong

@@ -60,6 +60,7 @@ public:
   std::function<bool(const transaction_message&)> holds;
   std::function<void()> on_suspension; ///< Called once, when the next run is suspended.
   std::optional<partition_id> busy;    ///< It neither runs requests nor grants locks.
+  std::optional<partition_id> stalled; ///< It commits nothing.
   uint64_t rounds = 0, work = 0, sent_bytes = 0;
 
 private:
@@ -97,7 +98,7 @@ private:
     for (partition_id at = 0; at < partitions; ++at) {
       while (work_at(at, runs_requests))
         is_active = true;
-      for (const auto& x : parts.at(at).commit()) {
+      for (const auto& x : stalled == at ? std::vector<answer>{} : parts.at(at).commit()) {
         replies[x.to.request] = x.refused ? reply::status(x.reply) : decode_reply(x.reply).value();
         hints[x.to.request] = x.hot_key;
       }
