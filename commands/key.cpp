@@ -89,9 +89,13 @@ result<reply> ping(const arguments& args, keyspace& keys) {
 
 result<reply> echo(const arguments& args, keyspace& /*keys*/) { return reply::bulk(args[1]); }
 
+/// Requests that share a commit have the same millisecond, but scripts use the microseconds as a unique name.
 result<reply> current_time(const arguments& /*args*/, keyspace& keys) {
-  auto now_ms = keys.now_ms();
-  return reply::array({reply::bulk(std::to_string(now_ms / 1000)), reply::bulk(std::to_string(now_ms % 1000 * 1000))});
+  constexpr uint64_t second = 1'000'000;
+  uint64_t now = keys.now_ms() * 1000;
+  if (auto* last = keys.options().last_time_us)
+    now = *last = now <= *last && *last < now + second ? *last + 1 : now; // A larger lead means that the clock was set.
+  return reply::array({reply::bulk(std::to_string(now / second)), reply::bulk(std::to_string(now % second))});
 }
 
 } // namespace

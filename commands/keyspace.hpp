@@ -108,6 +108,7 @@ struct keyspace_options {
   /// Set if the request may run several times, and on guessed values. Its scripts then draw their random numbers from
   /// `seed`, and are stopped when this returns false.
   const std::function<bool()>* script_goes_on = nullptr;
+  uint64_t* last_time_us = nullptr; ///< The last reply of TIME, which the next one exceeds.
 };
 
 /// The report of a blocking command that has found nothing to return.

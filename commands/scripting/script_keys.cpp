@@ -26,6 +26,7 @@ commands::keyspace_options options_of_script(commands::keyspace& all) {
   options.space = all.options().space;
   options.is_over_budget = all.options().is_over_budget;
   options.uses = all.options().uses;
+  options.last_time_us = all.options().last_time_us;
   return options;
 }
 

@@ -125,6 +125,7 @@ struct replica_parts {
     auto next = options();
     next.seed = (next.seed + ++seeds) * 0xD1342543DE82EF95;
     next.db = settings.db;
+    next.last_time_us = &last_time_us;
     next.has_redis_7_0_member = support_of(stored_format::field_deadlines) == commands::collection_support::refused;
     return next;
   }
@@ -174,6 +175,7 @@ struct replica_parts {
   timestamp time = 0;      ///< The timestamp of the last request.
   /// Counters for ids. They never start again, because a node can lead twice in one term.
   uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0, attempt_ids = 0, grant_ids = 0;
+  uint64_t last_time_us = 0; ///< See keyspace_options.
   uint64_t check_round = 0;
   uint64_t newest_copy_batch = 0; ///< See copy_target.hpp.
   bool is_held = false;           ///< See copy_source::holds_requests().

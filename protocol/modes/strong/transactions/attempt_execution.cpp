@@ -41,10 +41,13 @@ std::optional<attempt_draft> attempt_execution::draft(const full_owners& full, b
     command_count += x.what.commands.size();
   attempt_.pace.begin_run(command_count);
   std::function<bool()> goes_on = [this] { return attempt_.pace.take_step(); };
+  // Each run sees the same times. Other homes are likely to begin elsewhere in the millisecond.
+  uint64_t last_time_us = wall().ms * 1000 + members.front().seed % 700;
   auto options_of = [&](const member& x) {
     auto options = options_for(x.what, full, is_over_budget);
     options.seed = x.seed;
     options.uses = this;
+    options.last_time_us = &last_time_us;
     options.script_goes_on = &goes_on;
     return options;
   };

@@ -86,6 +86,17 @@ TEST(UndeclaredKeysOfManyHomes, ScriptsGetTheRepliesOfOneOrder) {
   }
 }
 
+TEST_F(UndeclaredKeys, ScriptsOfOneMillisecondGetDifferentTimes) {
+  for (const auto& counter : {a, b}) { // Within home, and across partitions.
+    run({"del", a});
+    for (int i = 0; i < 20; ++i)
+      send(eval("redis.call('incr', KEYS[2]) return redis.call('sadd', KEYS[1], table.concat(redis.call('time')))",
+                {a, counter + "n"}));
+    settle();
+    EXPECT_EQ(run({"scard", a}), reply::integer(20));
+  }
+}
+
 TEST_F(UndeclaredKeys, AScriptThatContendsForOneIsReportedAndThenGrouped) {
   auto count_together = [this](auto home_of) {
     hints.clear();
