@@ -24,7 +24,8 @@ struct transaction {
   bool refused = false;
   bool outdated = false; ///< Nobody can tell whether the watched keys have changed: EXEC does nothing.
   protocol::strong::queued_commands commands; ///< For the primary.
-  std::vector<size_t> pops;  ///< The places of the commands that pop, and of the scripts that may write.
+  std::vector<size_t> pops; ///< The places of the commands that pop, and of the scripts that may write.
+  bool has_script = false;
   bool follower_read = true; ///< A backup may answer all of `commands`.
   std::vector<own_command> own;
   std::string first_key; ///< Says which primary.

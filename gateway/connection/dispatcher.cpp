@@ -100,6 +100,9 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   spec.for_each_key(args, [&keys](size_t, unsigned) { ++keys; });
   if (keeps_order_in_line(spec, args, keys))
     return false;
+  auto changes_subscriptions = spec.has(flag::pubsub) && spec.has(flag::while_subscribed);
+  if (changes_subscriptions && requests_.may_have_script_in_flight()) // The script may publish.
+    return pipeline_.wait_for_all();
   if (requests_.is_fenced() || spec.has(flag::barrier) || args.size() > arguments_locked_max ||
       (spec.has(flag::runs_script) && keys == 0))
     return pipeline_.wait_for_all();

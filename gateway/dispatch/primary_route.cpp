@@ -311,6 +311,7 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
     if (pops)
       multi.pops.push_back(multi.commands.size());
     multi.follower_read = multi.follower_read && follower_read;
+    multi.has_script = multi.has_script || c.spec.has(flag::runs_script);
     multi.runs_alone = multi.runs_alone || c.spec.has(flag::barrier);
     is_encoded ? multi.commands.add_encoded(ahead->take(args)) : multi.commands.add(args);
     c.reply.simple("QUEUED");
@@ -359,7 +360,8 @@ void send_transaction(call& c, transaction& multi, completion_fn complete) {
                         request.needs_outcome,
                         request.crosses,
                         {},
-                        queued},
+                        queued,
+                        multi.has_script},
                        std::move(complete));
   else
     c.requests.ask(c, std::move(request), std::move(complete));

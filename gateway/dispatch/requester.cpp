@@ -96,6 +96,9 @@ void requester::line_up(call& c, lined_command x, completion_fn complete) {
     pipeline_.raise_barrier();
   if (!has_keys)
     last_fence_ = x.sequence;
+  x.has_script = x.has_script || c.spec.has(flag::runs_script);
+  if (x.has_script)
+    last_script_ = x.sequence;
   if (x.within == lined_command::scope::slot && (!has_keys || (c.spec.has(flag::runs_script) && !deferred_.empty())))
     x.within = lined_command::scope::bucket;
   line_.add(std::move(x));

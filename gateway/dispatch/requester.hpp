@@ -56,6 +56,7 @@ public:
   bool has_only_lined_up() const { return pipeline_.first() > last_outside_line_; }
   /// True while the pipeline has a command that only those in the line may follow.
   bool is_fenced() const { return pipeline_.first() <= last_fence_; }
+  bool may_have_script_in_flight() const { return pipeline_.first() <= last_script_; }
   const primary_line& line() const { return line_; }
   void send_lined_up();
   void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply);
@@ -98,8 +99,8 @@ private:
   request_port& port_;
   primary_line line_{*this};
   std::multimap<uint64_t, commands::arguments> deferred_; // By their own sequence number, or that of their EXEC.
-  uint64_t last_outside_line_ = 0, last_fence_ = 0;       // Sequence numbers. 0: there has been none.
-  uint64_t first_unanswered_ = 0;                         // All commands before it have been answered.
+  uint64_t last_outside_line_ = 0, last_fence_ = 0, last_script_ = 0; // Sequence numbers. 0: there has been none.
+  uint64_t first_unanswered_ = 0;                                     // All commands before it have been answered.
   std::shared_ptr<const std::string> input_owner_;
   std::unique_ptr<arriving_command> arriving_;
   std::map<uint64_t, cleanup_fn> cleanups_;

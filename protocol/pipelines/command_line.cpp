@@ -128,10 +128,13 @@ void command_line::end_batch(lined_commands all, const result<std::string_view>&
   if (!told) {
     auto has_not_run =
         told.error().why == errc::no_quorum && (!told.error().outcome_unknown || planted(bug::unknown_batch_resent));
-    auto has_one_partition = all_of(all, [&all](const auto& x) { return x.is_within(all.front().partition); });
+    auto has_one_partition =
+        all_of(all, [&all](const auto& x) { return x.is_within(all.front().partition) && !x.has_script; });
     if (has_not_run && !has_one_partition && all.front().within == line_scope::bucket) {
-      for (auto& x : all)
+      for (auto& x : all) {
         x.stays_apart = true;
+        x.batch_commands_max = x.has_script ? 1 : x.batch_commands_max;
+      }
       return take_back(std::move(all), to);
     }
     for (const auto& x : all)

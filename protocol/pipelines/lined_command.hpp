@@ -28,6 +28,7 @@ struct lined_command {
   bool crosses = false;                        ///< Its keys are in several partitions.
   std::shared_ptr<const std::string> script{}; ///< Set if the request has only its digest.
   size_t queued = 0;                           ///< The number of commands of a transaction. 0: it is none.
+  bool has_script = false;                     ///< It may use keys in any partition.
   uint64_t sequence = 0;                       ///< Grows with each command of the connection.
 
   // The line sets these.

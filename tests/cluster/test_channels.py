@@ -177,3 +177,13 @@ class Channels(ClusterCase):
             self.assertEqual(publisher.call("EXEC"), [1] * 6)
             publisher.call("PUBLISH", "news", 6)
             self.assertEqual([int(subscriber.read_reply()[2]) for _ in range(7)], list(range(7)))
+
+    def test_a_change_of_subscriptions_waits_for_an_earlier_script(self):
+        (node,) = self.cluster(1, buckets=[{**APP[0], "n": 1}])
+        with socket.create_connection(("127.0.0.1", node.entry["resp_port"]), SOON) as client:
+            client.sendall(b"HELLO 3\r\nSUBSCRIBE old\r\nEVAL redis.call(ARGV[1],ARGV[2],ARGV[3]) 1 k PUBLISH old early\r\nUNSUBSCRIBE old\r\n"
+                           b"ECHO last\r\n")
+            received = b""
+            while b"last" not in received:
+                received += client.recv(1 << 16)
+        self.assertEqual(re.findall(rb"early|unsubscribe", received), [b"early", b"unsubscribe"])

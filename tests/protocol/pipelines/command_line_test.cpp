@@ -15,7 +15,7 @@ namespace {
 using scope = lined_command::scope;
 
 /// A word stands for a command: "a" reads the key a and "A" writes it. A longer word is a transaction. Each letter has
-/// a partition of its own. A command is answered with its letter.
+/// a partition of its own. A command is answered with its letter. "S" is a script that declares the key a.
 class CommandLine : public testing::Test, protected line_connection {
 protected:
   /// @param of_commands the scope of all that are no transaction.
@@ -25,11 +25,12 @@ protected:
       request what{{}, word.size() > 1, {}};
       for (auto letter : word)
         what.commands.push_back({std::isupper(letter) != 0 ? "INCR" : "GET", std::string(1, letter)});
-      auto key = static_cast<char>(std::tolower(word[0]));
+      auto key = static_cast<char>(word == "S" ? 'a' : std::tolower(word[0]));
       lined_command x{0, std::string(1, key), static_cast<partition_id>(key), encode(what), read_only(what)};
       x.within = what.transaction ? scope::bucket : of_commands;
-      x.crosses = any_of(word, [key](char letter) { return std::tolower(letter) != key; });
+      x.crosses = word != "S" && any_of(word, [key](char letter) { return std::tolower(letter) != key; });
       x.queued = what.transaction ? word.size() : 0;
+      x.has_script = word == "S";
       x.sequence = ++added_;
       line_.add(std::move(x));
     }
@@ -156,6 +157,12 @@ TEST_F(CommandLine, DoesNotRepeatABatchThatMayHaveRun) {
   time_out(true);
   EXPECT_EQ(steps(), "");
   EXPECT_EQ(answers(), "? ? ?");
+}
+
+TEST_F(CommandLine, FailsOnlyTheScriptWhoseUndeclaredKeyIsDown) {
+  add("A a S a");
+  EXPECT_EQ(steps("S"), "AaSa Aa S a");
+  EXPECT_EQ(answers(), "A a - a");
 }
 
 TEST_F(CommandLine, LetsNoCommandWaitForMoreThanThreeTimeouts) {
