@@ -163,7 +163,8 @@ class Channels(ClusterCase):
             received = b""
             while b"last" not in received:
                 received += client.recv(1 << 16)
-        self.assertEqual(re.findall(rb"early|unheard|last|p?unsubscribe", received), [b"early", b"early", b"unsubscribe", b"punsubscribe", b"last"])
+        self.assertEqual(re.findall(rb"early|unheard|last|p?unsubscribe", received),
+                         [b"early", b"early", b"unsubscribe", b"punsubscribe", b"last"])
 
     def test_the_messages_of_a_transaction_keep_their_order(self):
         (node,) = self.cluster(1, buckets=[{**APP[0], "n": 1}])
@@ -181,8 +182,8 @@ class Channels(ClusterCase):
     def test_a_change_of_subscriptions_waits_for_an_earlier_script(self):
         (node,) = self.cluster(1, buckets=[{**APP[0], "n": 1}])
         with socket.create_connection(("127.0.0.1", node.entry["resp_port"]), SOON) as client:
-            client.sendall(b"HELLO 3\r\nSUBSCRIBE old\r\nEVAL redis.call(ARGV[1],ARGV[2],ARGV[3]) 1 k PUBLISH old early\r\nUNSUBSCRIBE old\r\n"
-                           b"ECHO last\r\n")
+            client.sendall(b"HELLO 3\r\nSUBSCRIBE old\r\nEVAL redis.call(ARGV[1],ARGV[2],ARGV[3]) 1 k PUBLISH old early\r\n"
+                           b"UNSUBSCRIBE old\r\nECHO last\r\n")
             received = b""
             while b"last" not in received:
                 received += client.recv(1 << 16)
