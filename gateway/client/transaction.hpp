@@ -31,7 +31,7 @@ struct transaction {
   std::string first_key; ///< Says which primary.
   bool crosses = false;  ///< Its keys are in several partitions.
   std::vector<protocol::strong::watched_key> watched;
-  size_t bytes = 0;        ///< Of all that is queued and watched.
+  size_t bytes = 0;        ///< The size of the queued commands and the watched keys.
   bool runs_alone = false; ///< A command is a barrier, or an own command that is not deferrable.
 
   // EXEC checks the commands again if the user's rights have changed since they were queued.

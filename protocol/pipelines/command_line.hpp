@@ -17,7 +17,7 @@ namespace crema::protocol {
 
 /// A request for one or more commands. The fields are those of client_request.
 struct line_request {
-  uint64_t sequence = 0; ///< That of its first command.
+  uint64_t sequence = 0; ///< The sequence number of the first command.
   bucket_id bucket = 0;
   std::string key{}, value{};
   uint16_t pipelined = 1;
@@ -65,7 +65,7 @@ private:
   void note_timeout(line_connection& to);
 
   lined_commands waiting_;
-  std::map<uint64_t, lined_commands> batches_; // Those in flight, by the sequence number of their first command.
+  std::map<uint64_t, lined_commands> batches_; // The batches in flight, by their first sequence number.
   std::optional<ordered_request> ordered_;     // The request that is in flight alone.
 };
 

@@ -20,7 +20,7 @@ struct lined_command {
 
   bucket_id bucket = 0;
   std::string key;            ///< The first key, which selects the primary.
-  partition_id partition = 0; ///< That of `key`.
+  partition_id partition = 0; ///< The partition of `key`.
   std::string request;        ///< From encode_command(), or from encode_transaction() without watched keys.
   bool follower_read = false;
   scope within = scope::slot;

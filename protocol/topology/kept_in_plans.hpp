@@ -1,5 +1,5 @@
-// What a plan does with kept rows (ring::kept). A row stays while it waits for a vacated member, or for room after a
-// sharding, so the plan waits for neither.
+// The rules by which a plan keeps or ends the rows of ring::kept. A row stays while it waits for a vacated member, or
+// for room after a sharding, so the plan waits for neither.
 #pragma once
 
 #include "protocol/topology/topology_draft.hpp"

@@ -107,7 +107,7 @@ private:
   std::set<partition_id> budgeted_;                     // Those that have to be within their budgets.
   size_t listed_keys_left_ = SIZE_MAX;
   bool no_touch_ = false;
-  bool needs_values_ = false; // Of the running command.
+  bool needs_values_ = false; // True if the running command reads the values of its keys.
 };
 
 } // namespace crema::protocol::strong

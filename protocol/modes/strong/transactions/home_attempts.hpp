@@ -170,7 +170,7 @@ private:
   std::map<attempt_id, request_id> by_attempt_;
   std::vector<request_id> released_;
   request_state* running_ = nullptr;
-  suspension* suspended_ = nullptr;           // Of the running request.
+  suspension* suspended_ = nullptr;           // Set while the running request waits for a record.
   std::optional<lease_instant> doubts_since_; // A member has not been seen with this release.
 };
 
