@@ -272,7 +272,7 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
     constexpr std::chrono::milliseconds heartbeat_wait{300};
     auto answers = [&](node_id other) { return other != self_ && !leases_.has_lapsed(other, began_, now); };
     return leases_.has_lapsed(node, began_, now) &&
-           (any_of(roles_.in_sync, answers) || owners_.size() <= 2 ||
+           (any_of(roles_.in_sync, answers) ||
             (!leases_.pace_of(node).is_excused && leases_.has_lapsed(node, began_, now - heartbeat_wait)));
   };
   owner_facts facts;
