@@ -42,7 +42,8 @@ std::optional<attempt_draft> attempt_execution::draft(const full_owners& full, b
   attempt_.pace.begin_run(command_count);
   std::function<bool()> goes_on = [this] { return attempt_.pace.take_step(); };
   // Each run sees the same times. Other homes are likely to begin elsewhere in the millisecond.
-  uint64_t last_time_us = wall().ms * 1000 + members.front().seed % 700;
+  constexpr uint64_t start_us_max = 700; // The rest of the millisecond is left for the calls of TIME.
+  uint64_t last_time_us = wall().ms * 1000 + members.front().seed % start_us_max;
   auto options_of = [&](const member& x) {
     auto options = options_for(x.what, full, is_over_budget);
     options.seed = x.seed;
