@@ -203,6 +203,8 @@ void partition::follow(node_id from, const log_message& m, const send_fn& send) 
     return send(from, m.range ? replica_comparison::answer(own, m) : audit_.answer(parts_, m));
   if (m.what == kind::ask && m.round != roles().since) // One of the two does not know the newest ring yet.
     return;
+  if (m.what == kind::states && own.is_counting()) // The primary begins the catch-up again after a while.
+    return;
   if (m.what == kind::damaged)
     own.give_up(); // So what follows is refused.
   auto was_short = own.is_short();
@@ -293,6 +295,8 @@ void partition::do_chores(wall_time wall) {
   constexpr tunable<size_t> fields_max{1000, 1, 4};
   if (checks_salvage())
     check_salvage();
+  if (copy().is_counting())
+    parts_.copy.count_some(parts_.step_records());
   auto earned = std::min(2 * std::exchange(parts_.copy.deadlines().added, 0), earned_max);
   do_chores(wall, parts_.step_records() + earned, fields_max() + earned);
   if (wants_pruning(parts_))

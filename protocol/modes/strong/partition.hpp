@@ -28,7 +28,7 @@ public:
   partition_settings& settings() { return parts_.settings; }
   /// The replica may have forgotten entries that it acknowledged (log_copy::doubted).
   void doubt() { parts_.copy.doubt(); }
-  void take_losses(const vnode_losses& losses) { parts_.copy.take_losses(losses); }
+  void take_losses(const vnode_losses& losses) { parts_.copy.take_losses(losses, parts_.step_records()); }
 
   void on_ring(const partition_place& place, lease_instant now);
   /// True if the primary outlives a ring with these roles. @pre leading()
@@ -84,7 +84,7 @@ public:
   /// See primary::do_chores. A backup only drops due entries and recounts. A step may take long.
   bool has_chores() const {
     return (primary_ ? primary_->has_chores() || checks_->has_chores() : has_due_entries_ || audit_.has_work()) ||
-           wants_pruning(parts_) || (fetch_ && fetch_->has_chores()) || checks_salvage();
+           wants_pruning(parts_) || (fetch_ && fetch_->has_chores()) || checks_salvage() || copy().is_counting();
   }
   /// @pre has_chores(), and the store has written everything.
   void do_chores(wall_time wall);

@@ -2,7 +2,6 @@
 
 #include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
-#include "protocol/modes/strong/checks/recount.hpp"
 #include "protocol/modes/strong/log/flush_entries.hpp"
 #include "protocol/modes/strong/log/lost_records.hpp"
 #include "protocol/modes/strong/page_round.hpp"
@@ -47,7 +46,7 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
 }
 
 /// The records may be ahead of a log whose end is lost. A gap before its end only shortens it.
-void log_copy::take_losses(const vnode_losses& losses) {
+void log_copy::take_losses(const vnode_losses& losses, size_t records_max) {
   lost_ = losses.records;
   store_.set_lost(lost_);
   auto resumes = losses.log_resumes.value_or(dot{});
@@ -55,8 +54,23 @@ void log_copy::take_losses(const vnode_losses& losses) {
     stage_ = stage::empty;
   else
     trim({resumes.replica, resumes.counter});
-  received_ = stage_ != stage::empty && !lost_.empty() ? std::optional{recount::whole(store_)} : std::nullopt;
+  received_.reset();
+  if (stage_ != stage::empty && !lost_.empty()) {
+    received_.emplace();
+    first_count_.emplace(store_);
+    count_some(records_max);
+  }
   save();
+}
+
+void log_copy::count_some(size_t records_max) {
+  if (received_ && !whole()) {
+    first_count_->step(records_max);
+    if (!first_count_->is_done())
+      return;
+    *received_ += first_count_->counts();
+  }
+  first_count_.reset();
 }
 
 void log_copy::forget_lost(const key_ranges& points) {
@@ -129,7 +143,8 @@ void log_copy::save() {
   for (auto number : {trimmed_.term, trimmed_.index, until_.term, until_.index})
     out.varint(number);
   out.bytes(filled_to_);
-  if (received_ && (stage_ == stage::behind || stage_ == stage::filling)) { // An older release begins this copy again.
+  // An older release begins this copy again.
+  if (received_ && !is_counting() && (stage_ == stage::behind || stage_ == stage::filling)) {
     out.varint(received_->keys);
     out.varint(received_->bytes);
   }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "protocol/data/vnode_losses.hpp"
+#include "protocol/modes/strong/checks/recount.hpp"
 #include "protocol/modes/strong/expiry/due_queue.hpp"
 #include "protocol/modes/strong/log/recent_removals.hpp"
 #include "protocol/modes/strong/partition_counts.hpp"
@@ -34,8 +35,11 @@ public:
   bool has_whole_log() const { return stage_ == stage::whole; }
   /// The points of the records that damage has taken (lost_records.hpp).
   const key_ranges& lost() const { return lost_; }
-  /// To be called at the start. Counts a copy that has lost records, so that its catch-up can be checked.
-  void take_losses(const vnode_losses& losses);
+  /// To be called at the start. Begins to count a copy that has lost records, so that its catch-up can be checked.
+  void take_losses(const vnode_losses& losses, size_t records_max = SIZE_MAX);
+  bool is_counting() const { return first_count_.has_value(); }
+  /// @pre is_counting()
+  void count_some(size_t records_max);
   /// Replaces the records in `points`, which are then no longer lost, with those of `states` that lie there.
   void restore(const key_ranges& points, const std::vector<key_state>& states);
   /// Replaces a record in doubt with another one.
@@ -123,6 +127,7 @@ public:
   log_message place_in(const log_message& lead);
   /// @returns false if the message does not continue this copy.
   bool take_entries(const log_message& m);
+  /// @pre !is_counting()
   bool take_states(const log_message& m);
   /// The number of the last page that was applied in this round.
   uint64_t last_page(uint64_t round) const { return round == round_ ? page_ : 0; }
@@ -158,6 +163,7 @@ private:
   transaction_records transactions_;
   std::optional<partition_counts> counts_;
   std::optional<partition_counts> received_; // The keys and bytes in the store while the copy is not whole.
+  std::optional<recount> first_count_;       // Until it ends, `received_` has only the changes since the start.
   bool is_short_ = false, has_unwritten_page_ = false;
   bool has_flush_mark_ = false, has_page_filter_ = false;
   stage stage_ = stage::empty;
