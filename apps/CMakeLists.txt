@@ -18,7 +18,8 @@ function(crema_program name)
 endfunction()
 
 # The files that test_apps tests are a library, so that they are compiled once.
-set(unit_tested import/key_parts.cpp import/log_arguments.cpp import/log_effect.cpp import/uncertainty.cpp
+set(unit_tested backup/moment.cpp backup/point_tiers.cpp
+  import/key_parts.cpp import/log_arguments.cpp import/log_effect.cpp import/uncertainty.cpp
   serve/settings_merge.cpp transfer/collection_part.cpp transfer/disk_room.cpp transfer/interrupt.cpp)
 list(TRANSFORM unit_tested PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 add_library(crema_apps STATIC ${unit_tested})

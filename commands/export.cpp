@@ -151,6 +151,16 @@ reply export_collection(keyspace& keys, const std::string& key, uint64_t cursor)
   return exporter{collection{keys, key, *keys.find(key)}, cursor}.run();
 }
 
+uint64_t export_commands(keyspace& keys, const std::string& key, uint64_t cursor, std::vector<arguments>& all) {
+  auto part = export_collection(keys, key, cursor);
+  for (auto& command : part.items[1].items) {
+    auto& words = all.emplace_back();
+    for (auto& word : command.items)
+      words.push_back(std::move(word.text));
+  }
+  return static_cast<uint64_t>(part.items[0].number);
+}
+
 result<reply> export_deadlines(const arguments& hscan, keyspace& keys) {
   CREMA_TRY(auto hash, collection::open(keys, hscan[1], value_type::hash));
   reply_items found{keys.meter()};

@@ -16,6 +16,9 @@ namespace crema::commands {
 /// behind the name of the command, or of the subcommand of XGROUP. @pre The key holds a collection.
 reply export_collection(keyspace& keys, const std::string& key, uint64_t cursor);
 
+/// The same, and appends the commands to `all`. @returns the next cursor or 0.
+uint64_t export_commands(keyspace& keys, const std::string& key, uint64_t cursor, std::vector<arguments>& all);
+
 /// @returns [field, deadline ...] for the expiring fields in the page that HSCAN returns for these arguments.
 result<reply> export_deadlines(const arguments& hscan, keyspace& keys);
 

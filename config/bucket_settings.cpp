@@ -44,8 +44,12 @@ void read_word(object_reader& reader, const std::string& name, T& target, const 
 
 void read_setting(object_reader& reader, const std::string& name, bool& x) { reader.boolean(name, x); }
 
-void read_setting(object_reader& reader, const std::string& name, uint32_t& owners) {
-  reader.integer(name, owners, 0, protocol::copies_max, "a number of owners");
+void read_setting(object_reader& reader, const std::string& name, uint32_t& x) {
+  constexpr uint32_t year_s = 366 * 24 * 3600;
+  if (name == "keep_changes_s")
+    reader.integer(name, x, 0, year_s, "a number of seconds");
+  else
+    reader.integer(name, x, 0, protocol::copies_max, "a number of owners");
 }
 
 void read_setting(object_reader& reader, const std::string& name, durability& x) {
@@ -129,7 +133,7 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   x.n_per_zone = copies_in(reader, "n_per_zone");
   if (x.n && x.n_per_zone)
     reader.report("n_per_zone", "takes the place of n, which is given too", "one of the two");
-  read_rows(reader, scope::strong, x);
+  read_rows(reader, scope::strong | scope::feed, x);
   return x;
 }
 

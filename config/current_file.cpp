@@ -186,6 +186,9 @@ ordered_json configured_bucket(const json& told) {
     bucket["n_per_zone"] = per_zone;
   else
     bucket["n"] = copies_json(copies_of(numbers));
+  for (const auto& name : protocol::setting_names(protocol::scope::feed))
+    if (told.contains(name))
+      bucket[name] = number_in(told, name.c_str());
   if (text_in(told, "mode") == std::string{"strong"}) {
     if (auto least = number_in(told, "min_in_sync");
         least != 0 && least != protocol::usual_min_in_sync(copies_of(numbers)))

@@ -6,6 +6,7 @@
 
 #include "base/result.hpp"
 #include "base/types.hpp"
+#include "protocol/changes/feed_call.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/read_mark.hpp"
@@ -134,8 +135,9 @@ struct client_reply {
   bool existed = false;        ///< remove, put with read_first.
   protocol::dot_clock context; ///< get: exact context of what was read; put, remove: with the new write in it.
   dot written{};               ///< The dot of the write. Zero: nothing was written.
-  std::shared_ptr<const explanation> explained; ///< Null without an explanation.
-  std::shared_ptr<const page_sources> sources;  ///< As in key_page.
+  std::shared_ptr<const explanation> explained;  ///< Null without an explanation.
+  std::shared_ptr<const page_sources> sources;   ///< As in key_page.
+  std::shared_ptr<protocol::feed_result> feed{}; ///< The answer to a feed_query.
   // In a causal bucket, these fields are added to the session.
   timestamp latest = 0;
   std::string past;           ///< The dependencies stored with the values that were read.
@@ -294,6 +296,8 @@ public:
                           std::function<void(std::optional<uint64_t> count, std::string error)> answer) = 0;
   /// Lists every key that exists during the whole listing, and none that was deleted before it began.
   virtual void list_keys(key_query query, std::function<void(key_page)> answer) = 0;
+  /// One call of the change feed. It does not wait for changes.
+  virtual void read_changes(protocol::feed_query query, std::function<void(protocol::feed_result)> answer) = 0;
   /// Sends a message to the subscribers of all other nodes. An unreachable node misses it.
   /// @param unsubscribed the peers that have told of no subscriber for it, in ascending order.
   virtual void publish(std::string channel, std::string text, bool sharded, std::vector<node_id> unsubscribed) = 0;

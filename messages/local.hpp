@@ -72,6 +72,11 @@ struct count_query {
   std::function<void(std::optional<uint64_t>, std::string)> answer;
 };
 
+struct changes_query {
+  protocol::feed_query what;
+  std::function<void(protocol::feed_result)> answer;
+};
+
 struct list_query {
   key_query what;
   std::function<void(key_page)> answer;
@@ -170,6 +175,7 @@ struct primary_tick {};
   each(script_query) \
   each(count_query) \
   each(list_query) \
+  each(changes_query) \
   each(stop_request) \
   each(tick) \
   each(flush) \

@@ -63,7 +63,10 @@
   each(client_note) \
   each(sizes_request) \
   each(sizes_reply) \
-  each(message_piece)
+  each(message_piece) \
+  each(feed_request) \
+  each(feed_reply) \
+  each(relayed_feed)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

@@ -26,5 +26,6 @@ using relayed_publication = relayed<publication>;
 using relayed_listing = relayed<scrub_request>;
 /// About one partition.
 using relayed_count = relayed<count_request>;
+using relayed_feed = relayed<feed_request>;
 
 } // namespace crema

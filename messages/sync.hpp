@@ -397,6 +397,33 @@ struct count_request {
   }
 };
 
+/// Coordinator -> replica, for the change feed (protocol/changes/feed_page.hpp). Since first_with_changes.
+struct feed_request {
+  uint16_t version = message_version_newest;
+  uint64_t epoch = 0;
+  bucket_id bucket = 0;
+  std::vector<partition_id> partitions;
+  std::vector<uint64_t> hashes{}; ///< Asks for marks: the hash of the clock that the cursor has of each partition.
+  std::string query{};            ///< Not empty: asks for a page of the one leaderless partition instead.
+
+  vnode_id vnode() const { return {bucket, partitions.empty() ? partition_id{0} : partitions.front()}; }
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, feed_request& x) {
+    return inspect_versioned(f, "crema::feed_request", x.version, x.epoch, x.bucket, x.partitions, x.hashes, x.query);
+  }
+};
+
+struct feed_reply {
+  uint16_t version = message_version_newest;
+  std::string bytes; ///< The encoded marks or page.
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, feed_reply& x) {
+    return inspect_versioned(f, "crema::feed_reply", x.version, x.bytes);
+  }
+};
+
 struct count_reply {
   uint16_t version = message_version_newest;
   uint64_t keys = 0;

@@ -250,7 +250,13 @@ namespace crema::protocol {
   BUG(range_ignores_session) \
   BUG(range_ignores_prepared) \
   BUG(slow_counts_as_present) \
-  BUG(renamed_tree_stays)
+  BUG(renamed_tree_stays) \
+  BUG(feed_keeps_lacking_dots) \
+  BUG(feed_ignores_lost_write) \
+  BUG(feed_passes_trimmed) \
+  BUG(feed_skips_absent_key) \
+  BUG(feed_passes_flush) \
+  BUG(feed_ignores_prepared)
 // clang-format on
 
 #define CREMA_BUG_ENUMERATOR(name) name,

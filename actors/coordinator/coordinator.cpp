@@ -1,3 +1,4 @@
+#include "actors/coordinator/change_reading.hpp"
 #include "actors/coordinator/everywhere_notes.hpp"
 #include "actors/coordinator/explain.hpp"
 #include "actors/coordinator/key_counting.hpp"
@@ -389,6 +390,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       },
       [self](const count_query& x) { count_keys(*self->state.listings, x); },
       [self](list_query& x) { list_keys(*self->state.listings, std::move(x)); },
+      [self](changes_query& x) { read_changes(*self->state.listings, std::move(x)); },
       [self](const sizes_request& x) {
         return sizes_reply{x.version,
                            {{}, self->state.table->rates().per_second(self->clock().now().time_since_epoch())}};

@@ -27,6 +27,8 @@ public:
   virtual size_t request_group(node_id at, partition_id partition) const = 0;
   using counted = std::function<void(uint64_t keys, const std::string& error)>;
   virtual void count(node_id at, const count_request& what, const counted& then) = 0;
+  /// Asks the replica that has the first of the request's partitions. `then` may be called at once.
+  virtual void ask_feed(node_id at, feed_request what, std::function<void(result<std::string>)> then) = 0;
   /// As if a client had asked.
   virtual void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) = 0;
   /// Begins anew a little later, with the ring and the links of then. @returns false: it is too late for that.

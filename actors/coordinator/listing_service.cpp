@@ -45,6 +45,16 @@ void listing_service::ask_clock(node_id at, vnode_id vnode, std::function<void(r
           [then](const caf::error& e) { then(fail(errc_of(e), text_of(e))); });
 }
 
+void listing_service::ask_feed(node_id at, feed_request what, std::function<void(result<std::string>)> then) {
+  const auto& p = peers_[to_index(at)];
+  if (p.replicas.empty() && !p.route.via)
+    return then(fail(errc::no_quorum, env_->name_of(at) + ": " + p.why));
+  auto partition = what.vnode().partition;
+  ask_replica(
+      p, partition, std::move(what), env_->config.read_timeout, [then](feed_reply& x) { then(std::move(x.bytes)); },
+      [name = env_->name_of(at), then](const caf::error& e) { then(fail(errc_of(e), name + ": " + text_of(e))); });
+}
+
 size_t listing_service::request_group(node_id at, partition_id partition) const {
   return peers_[to_index(at)].request_group(partition);
 }

@@ -361,6 +361,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](relayed_publication& x) { self->state.relays->forward(x); },
       [self](relayed_listing& x) { return self->state.relays->forward(x); },
       [self](relayed_count& x) { return self->state.relays->forward(x); },
+      [self](relayed_feed& x) { return self->state.relays->forward(x); },
       [self](primary_tick) {
         if (note_disk_level(self->state))
           beat_all(self); // Primaries send their entries until they know.

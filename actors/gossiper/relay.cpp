@@ -217,6 +217,8 @@ caf::result<Reply> relay::ask(relayed<Request>& x, partition_id partition) {
 
 caf::result<scrub_found> relay::forward(relayed_listing& x) { return ask<scrub_found>(x, x.message.partition); }
 
+caf::result<feed_reply> relay::forward(relayed_feed& x) { return ask<feed_reply>(x, x.message.vnode().partition); }
+
 caf::result<count_reply> relay::forward(relayed_count& x) {
   return ask<count_reply>(x, x.message.partitions.empty() ? 0 : x.message.partitions.front());
 }

@@ -41,6 +41,7 @@ public:
   void forward(relayed_publication& x);
   caf::result<scrub_found> forward(relayed_listing& x);
   caf::result<count_reply> forward(relayed_count& x);
+  caf::result<feed_reply> forward(relayed_feed& x);
   /// Returns a replica's answers to the coordinators that have asked.
   void send_back(answer_batch& x);
 

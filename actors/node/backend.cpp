@@ -56,6 +56,11 @@ void actor_backend::count_keys(bucket_id bucket,
   caf::anon_send(node_, count_query{bucket, std::move(answer)});
 }
 
+void actor_backend::read_changes(protocol::feed_query query, std::function<void(protocol::feed_result)> answer) {
+  auto at = (query.cursor.bucket + query.now_ms) % coordinators_.size();
+  caf::anon_send(coordinators_[at], changes_query{std::move(query), std::move(answer)});
+}
+
 void actor_backend::list_keys(key_query query, std::function<void(key_page)> answer) {
   auto at = query.partition % coordinators_.size();
   caf::anon_send(coordinators_[at], list_query{std::move(query), std::move(answer)});

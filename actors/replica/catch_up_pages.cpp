@@ -145,6 +145,8 @@ result<page_applied> catch_up_pages::apply_page(const page_message& page, const 
     CREMA_TRY(auto added, apply_key(*at, decoded, answer));
     applied.dots_new += added;
     vnodes_.note_dots(*at, added);
+    if (k.key.empty() && added > 0)
+      vnodes_.save_record(*at);
     commit_.write_if_large(answer);
   }
   CREMA_CHECK(commit_.write_through(*vnodes_.ring().find_bucket(page.bucket), answer));

@@ -3,6 +3,7 @@
 
 #include "base/distinct_counter.hpp"
 #include "messages/copy_progress.hpp"
+#include "protocol/changes/kept_dots.hpp"
 #include "protocol/data/pruning_schedule.hpp"
 #include "protocol/data/vnode.hpp"
 #include "protocol/data/vnode_record.hpp"
@@ -68,9 +69,10 @@ struct held_vnode {
   bool copy_is_pooled = false;           // Likewise.
   std::vector<node_id> joined_copies;    // The sources of its refills since the start, while it is damaged.
   uint64_t remade = 0;                   // As in vnode_record.
-  // A peer copies this vnode. Until the shard has made this many reports, dots to trim are kept in `trim_later`.
-  uint64_t copied_until = 0;
-  protocol::dot_clock trim_later;
+  uint64_t copied_until = 0;             // A peer copies this vnode, until the shard has made this many reports.
+  protocol::dot_clock trim_later;        // No owner needs these dots, but such a copy or the change feed does.
+  protocol::kept_dots kept;
+  protocol::dot_clock closed; // As in vnode_record.
   overdue_entries overdue;
   protocol::pruning_schedule pruning;
   std::optional<storage::store::due_entry> prunes_from; // Set during a pass of due_pruner.
@@ -82,6 +84,9 @@ struct held_vnode {
   /// While the vnode is damaged: the state that it returns to.
   protocol::vnode_state sound_state = protocol::vnode_state::unsure;
 
+  uint64_t log_entries() const { return node.clock().size() - std::min(node.clock().size(), trimmed.size()); }
+  /// Includes the entries from before this process.
+  uint64_t estimated_log_bytes() const { return std::max<uint64_t>(log_bytes, log_entries() * 2 * sizeof(dot)); }
   bool has_lost(std::string_view key) const {
     return !lost.empty() && lost.contains(protocol::point_of(protocol::key_tag, key));
   }
@@ -126,6 +131,8 @@ public:
   void log(vnode_id vnode, const dot& d, std::string_view key) override {
     at_.log_bytes += sizeof(dot) + key.size();
     at_.pruning.on_write();
+    if (key.empty())
+      at_.closed.add(d);
     batch_.log(vnode, d, key);
   }
   void add_due(vnode_id vnode, timestamp due, std::string_view key) override {

@@ -203,6 +203,8 @@ result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& ans
     if (!protocol::valid({d.replica, d.counter}) || d.key.size() > key_bytes_max)
       return fail(errc::storage_failure, "a page with an impossible dot");
     commit_.batch().log(copy.node.id(), {d.replica, d.counter}, d.key);
+    if (d.key.empty())
+      copy.closed.add(dot{d.replica, d.counter});
   }
   auto is_last = page.stage == fill_stage::rest && page.done;
   if (is_last || page.stage == fill_stage::begin)
@@ -254,6 +256,9 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
   copy.forgotten = std::move(at.forgotten);
+  copy.closed.join(at.closed);
+  copy.trim_later = std::move(at.trim_later);
+  copy.trim_later.meet(copy.node.clock());
   if (!copy.lost.empty()) {
     copy.joined_copies = std::move(at.joined_copies);
     copy.joined_copies.push_back(source); // Only now: pooling must not end before each copy's keys are here.

@@ -30,6 +30,7 @@ template <class Request>
 partition_id partition_of(const Request& x) {
   return x.partition;
 }
+partition_id partition_of(const feed_request& x) { return x.vnode().partition; }
 /// Of many partitions each is looked at in its turn.
 partition_id partition_of(const count_request& x) { return x.partitions.empty() ? 0 : x.partitions.front(); }
 
@@ -99,6 +100,7 @@ bool may_read_rows(const Request& /*x*/) {
   return true;
 }
 bool may_read_rows(const scrub_request& x) { return !x.heads_only; }
+bool may_read_rows(const feed_request& /*x*/) { return false; }
 
 template <class Reply>
 constexpr bool has_objects =
@@ -289,6 +291,15 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](scrub_request& x) {
         return reply_to<scrub_found>(self, x, [](shard& work, const scrub_request& request, const answer_fn& answer) {
           return work.scrubs().hash_range(request, answer);
+        });
+      },
+      [self](feed_request& x) -> caf::result<feed_reply> {
+        if (x.query.empty())
+          return feed_reply{x.version, protocol::encode_marks(self->state.work->feed_marks(x))};
+        return reply_to<feed_reply>(self, x, [](shard& work, const feed_request& request, const answer_fn& answer) {
+          return work.feed().make_page(request.vnode(), request.query, answer).map([](std::string page) {
+            return feed_reply{message_version_newest, std::move(page)};
+          });
         });
       },
       [self](scrub_read& x) {

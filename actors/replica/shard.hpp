@@ -13,6 +13,7 @@
 #pragma once
 
 #include "actors/replica/due_pruner.hpp"
+#include "actors/replica/feed_reader.hpp"
 #include "actors/replica/long_turn.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/refill.hpp"
@@ -129,6 +130,7 @@ public:
   refill& refills() { return refill_; }
   refill_source& refill_pages() { return refill_source_; }
   scrub_reader& scrubs() { return scrub_; }
+  feed_reader& feed() { return feed_; }
   tombstone_gc& tombstones() { return tombstones_; }
   due_pruner& pruner() { return pruner_; }
   convergent_keys& convergent() { return convergent_; }
@@ -172,6 +174,8 @@ public:
   std::map<std::string, uint64_t> counters() const;
   /// The sizes of the partitions that keep counts.
   protocol::size_report sizes() const;
+  /// One for each partition of the request.
+  std::vector<protocol::feed_mark> feed_marks(const feed_request& request);
 
 private:
   /// Null if there is no such bucket.
@@ -199,6 +203,7 @@ private:
   refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_, convergent_};
   refill_source refill_source_{env_, commit_, clock_, vnodes_, convergent_};
   scrub_reader scrub_{env_, commit_, clock_, vnodes_, convergent_};
+  feed_reader feed_{env_, commit_, vnodes_};
   tombstone_gc tombstones_{env_, commit_, clock_, vnodes_, convergent_};
   due_pruner pruner_{env_, commit_, vnodes_};
   shard_parts parts_{env_, commit_, clock_, vnodes_, reads_, convergent_};

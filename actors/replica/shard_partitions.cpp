@@ -40,6 +40,22 @@ bool shard::owes_answers() const {
   return owes;
 }
 
+std::vector<protocol::feed_mark> shard::feed_marks(const feed_request& request) {
+  using protocol::feed_mark;
+  const auto* bucket = vnodes_.ring().find_bucket(request.bucket);
+  std::vector<feed_mark> marks(request.partitions.size(), feed_mark{feed_mark::kind::unreadable});
+  if (bucket == nullptr || !bucket->keeps_changes() || request.hashes.size() != marks.size())
+    return marks;
+  for (size_t i = 0; i < marks.size(); ++i) {
+    vnode_id id{request.bucket, request.partitions[i]};
+    if (auto* own = partitions_of(*bucket))
+      marks[i] = own->mark_of(id);
+    else if (id.partition < vnodes_.ring().partitions() && !stale(request.epoch, id.partition))
+      marks[i] = feed_.mark_of(id, request.hashes[i]);
+  }
+  return marks;
+}
+
 protocol::size_report shard::sizes() const {
   protocol::size_report report;
   tell_partitions([&report](const own_partitions& x) { x.add_sizes(report); });

@@ -16,6 +16,7 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   vnodes_.note_report();
   tombstones_.note_absence(request.absent);
   pages_.forget_abandoned();
+  feed_.age_logs();
   auto wall = env_->wall_micros();
   for (auto time : {request.newest_at_peers, request.newest_here, clock_.stored_time()})
     clock_.observe(time);
@@ -46,7 +47,10 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   auto log_is_full = [this](const held_vnode& at) {
     constexpr uint64_t usual_entry_bytes = 128;
     auto entries_max = env_->config.sync.log_entries_max;
-    return at.node.clock().size() > at.trimmed.size() + entries_max || at.log_bytes > entries_max * usual_entry_bytes;
+    auto entries = at.log_entries();
+    auto awaited = entries - std::min(entries, protocol::count(at.trim_later.missing_from(at.trimmed)));
+    auto bytes = awaited == entries ? at.log_bytes : at.log_bytes / entries * awaited;
+    return awaited > entries_max || bytes > entries_max * usual_entry_bytes;
   };
   std::vector<held_vnode*> changed;
   for (auto& [id, at] : vnodes_.all())

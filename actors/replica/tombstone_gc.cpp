@@ -58,11 +58,14 @@ bool tombstone_gc::is_first_owner(vnode_id id) const {
 }
 
 void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
-  if (vnodes_.reports() < at.copied_until) { // The copy would have to begin anew, under load again and again.
-    at.trim_later = stable;
-    return;
-  }
-  auto ranges = protocol::ranges_to_trim(at.node.clock(), at.trimmed, stable, env_->trims,
+  auto unneeded = stable;
+  if (vnodes_.reports() < at.copied_until) // The copy would have to begin anew, under load again and again.
+    unneeded = {};
+  else if (vnodes_.keeps_changes(at.id) && env_->shared->disks.own() < protocol::disk_level::low)
+    unneeded.meet(at.kept.expired());
+  if (unneeded != stable)
+    at.trim_later.join(stable);
+  auto ranges = protocol::ranges_to_trim(at.node.clock(), at.trimmed, unneeded, env_->trims,
                                          env_->config.sync.log_entries_max / waiting_part);
   if (ranges.empty())
     return;
@@ -198,6 +201,8 @@ void tombstone_gc::close_gaps(const protocol::closing_task& task, const answer_f
   auto closed = at.node.close(task.lost, sink);
   vnodes_.note_dots(at, closed);
   closed_ += closed;
+  if (closed > 0)
+    vnodes_.save_record(at);
   commit_.write_now(answer);
   if (closed > 0)
     env_->log->info(

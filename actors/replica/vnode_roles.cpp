@@ -222,6 +222,7 @@ held_vnode& vnode_table::hold(vnode_id id, const protocol::vnode_record& record,
   at.remade = record.remade;
   at.after_crash = record.after_crash;
   at.forgotten = record.forgotten;
+  at.closed = record.closed;
   auto now_ms = env_->wall_ms();
   at.since_ms = record.since_ms != 0 ? std::min(record.since_ms, now_ms) : now_ms;
   if (at.role == vnode_role::temporary)

@@ -72,7 +72,8 @@ void vnode_table::save_record(const held_vnode& at) {
                                                        at.remade,
                                                        at.after_crash,
                                                        {at.lost, {}, false, at.remnants},
-                                                       at.forgotten}));
+                                                       at.forgotten,
+                                                       keeps_changes(at.id) ? at.closed : protocol::dot_clock{}}));
 }
 
 void vnode_table::note_dots(held_vnode& at, uint64_t count) {

@@ -50,6 +50,10 @@ public:
   const std::unordered_map<vnode_id, held_vnode>& all() const { return vnodes_; }
   /// Null if the vnode is not here.
   held_vnode* get(vnode_id id);
+  bool keeps_changes(vnode_id id) const {
+    const auto* bucket = ring().find_bucket(id.bucket);
+    return bucket != nullptr && bucket->keeps_changes();
+  }
   result<held_vnode*> find(vnode_id id);
   /// A write to a fallback creates a temporary vnode. The result is null if a fallback has nothing to read.
   result<held_vnode*> find(const replica_op& op);

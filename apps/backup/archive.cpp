@@ -1,5 +1,7 @@
 #include "apps/backup/archive.hpp"
 
+#include "base/text.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -40,12 +42,25 @@ bool archive::fail(const std::string& why) {
 bool archive::check(const result<void>& outcome) { return outcome || fail(outcome.error().text); }
 
 bool archive::open(const std::string& place, use what) {
+  target_.reset();
   auto opened = open_target(place, what).map([this](auto x) { target_ = std::move(x); });
   is_in_use_ = !opened && opened.error().why == errc::busy;
   return check(opened) && reload() && (what == use::read || check(remove_leftovers()));
 }
 
 bool archive::reload() { return check(load()); }
+
+bool archive::reload(uint64_t number) {
+  erase_if(points_, [number](const auto& x) { return x.number == number; });
+  auto highest = last_;
+  auto loaded = load_point(number);
+  last_ = std::max(last_, highest);
+  leftovers_.clear();
+  if (auto is_later = [number](const auto& x) { return x.number > number; };
+      !points_.empty() && points_.back().number == number)
+    std::rotate(std::find_if(points_.begin(), points_.end() - 1, is_later), points_.end() - 1, points_.end());
+  return check(loaded);
+}
 
 result<void> archive::load() {
   points_.clear();
@@ -125,7 +140,9 @@ result<void> archive::remove_leftovers() {
 }
 
 const backup_point* archive::find(uint64_t number) const {
-  return first_where(points_, [&](const auto& x) { return x.number == number; });
+  auto found =
+      std::partition_point(points_.begin(), points_.end(), [number](const auto& x) { return x.number < number; });
+  return found != points_.end() && found->number == number ? &*found : nullptr;
 }
 
 const backup_point* archive::newest_complete() const {
@@ -134,14 +151,17 @@ const backup_point* archive::newest_complete() const {
 }
 
 std::string archive::complete_ones() const {
-  std::string text;
+  constexpr size_t named_max = 30;
+  std::vector<std::string> numbers;
   for (const auto& x : points_)
     if (x.complete)
-      text += (text.empty() ? "" : ", ") + std::to_string(x.number);
-  return text;
+      numbers.push_back(std::to_string(x.number));
+  if (numbers.size() > named_max)
+    return fmt::format("{} from {} to {}, as --list shows", numbers.size(), numbers.front(), numbers.back());
+  return joined(numbers, ", ");
 }
 
-bucket_chain archive::chain_of(const backup_point& point, const std::string& bucket) {
+bucket_chain archive::chain_of(const backup_point& point, const std::string& bucket, uint64_t after) {
   bucket_chain chain;
   for (const auto* x = &point;;) {
     const auto* found = x->find_bucket(bucket);
@@ -150,9 +170,9 @@ bucket_chain archive::chain_of(const backup_point& point, const std::string& buc
       return {};
     }
     chain.push_back(found);
-    if (found->whole)
+    if (found->whole || (after != 0 && x->base() <= after))
       break;
-    auto before = x->number - 1;
+    auto before = x->base();
     x = find(before);
     if (x == nullptr) {
       fail(damaged_.count(before) > 0 ? damaged_.at(before) : folder_of(before) + "/" + manifest_name + " is missing");

@@ -30,6 +30,8 @@ public:
 
   /// Looks again what there is.
   bool reload();
+  /// The same for one backup that this process has saved or dropped. It invalidates all pointers to backups too.
+  bool reload(uint64_t number);
 
   /// @pre open() has succeeded.
   backup_target& target() const { return *target_; }
@@ -43,7 +45,8 @@ public:
   const std::map<uint64_t, std::string>& damaged() const { return damaged_; }
 
   /// @returns nothing, and error() names the file, if a backup before this one is needed, and missing or damaged.
-  bucket_chain chain_of(const backup_point& point, const std::string& bucket);
+  /// @param after the chain begins behind this backup, unless a later one is whole.
+  bucket_chain chain_of(const backup_point& point, const std::string& bucket, uint64_t after = 0);
 
   uint64_t next_number() const { return last_ + 1; }
   /// Makes the folder, or replaces what it says there. @param x that of next_number(), or one that is there.

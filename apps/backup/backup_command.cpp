@@ -1,5 +1,6 @@
 // crema backup: all buckets with their keys into a directory, while the cluster runs. The first run writes everything,
 // each later one what has changed.
+#include "apps/backup/backup_follower.hpp"
 #include "apps/backup/backup_report.hpp"
 #include "apps/backup/backup_run.hpp"
 #include "apps/backup/damage_check.hpp"
@@ -53,6 +54,8 @@ int backup(const backup_options& options) {
     return misused("--full and --bucket apply to a new backup (allowed: without --list and --check)");
   ::umask(S_IRWXG | S_IRWXO); // What is in a backup is nobody else's business.
   watch_for_interrupts();
+  if (options.follow)
+    return follow_with_backups(options);
   return options.list || options.check ? report_backups(options) : make_backup(options);
 }
 
@@ -79,12 +82,27 @@ void add_backup_command(CLI::App& app, action& chosen) {
   command->add_flag("--json", options->json, "Print the result as JSON");
   command->add_flag("--list", options->list, "Show what backups there are, and do nothing else");
   command->add_flag("--check", options->check, "Only verify the backup's checksums");
+  command
+      ->add_flag("--follow", options->follow, "Keep running, and add a backup every few seconds from the change feeds")
+      ->excludes("--list")
+      ->excludes("--check")
+      ->excludes("--keep");
+  command->add_option("--every", options->every_s, "With --follow: the seconds between two backups (default: 5)")
+      ->check(CLI::Range(1, 86'400))
+      ->needs("--follow");
+  command
+      ->add_option("--keep-for", options->keep_for,
+                   "With --follow: how long all backups stay, and one per minute, hour and day (default: 1h,1d,7d,30d)")
+      ->type_name("AGE,AGE,AGE,AGE")
+      ->allow_extra_args(false)
+      ->delimiter(',')
+      ->needs("--follow");
   command->footer(
       "The first run saves everything. Each later one reads and adds only what has changed, and makes a backup of "
       "its own:\n`crema restore` puts any of them back. What is interrupted goes on with the next run.\n"
       "A run that cannot read everything saves the rest, marks the backup as partial, and exits with 1.\n"
       "Examples:\n  crema backup /backups/shop\n  crema backup /backups/shop --keep 30\n"
-      "  crema backup /backups/shop --list");
+      "  crema backup /backups/shop --follow\n  crema backup /backups/shop --list");
   command->callback([options, &chosen] { chosen = [options] { return backup(*options); }; });
 }
 

@@ -75,7 +75,7 @@ void print_list(const archive& backups) {
     rows.push_back(
         {std::to_string(x.number), moment_in_words(x.begun_ms),
          x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
-         std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
+         std::to_string(x.buckets.size()), x.complete ? (x.has_estimates() ? "~" : "") + std::to_string(x.keys()) : "-",
          protocol::bytes_in_words(x.bytes()),
          is_running(backups, x) ? "running" : state_of(x) + (x.complete ? "" : ": the next one uses what it has")});
     for (const auto& mark : marks_of(x))

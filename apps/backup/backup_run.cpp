@@ -4,6 +4,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
+#include "apps/transfer/feed_client.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "config/current_file.hpp"
@@ -58,7 +59,7 @@ void backup_run::run() {
   std::vector<bucket_facts> chosen;
   for (const auto& b : point_.buckets)
     chosen.push_back(*nodes_.find_bucket(b.name()));
-  progress_ = std::make_unique<progress>(o_.quiet, nodes_.estimate_keys(chosen));
+  progress_ = std::make_unique<progress>(o_.quiet, o_.follow ? 0 : nodes_.estimate_keys(chosen));
   for (size_t i = 0; i < point_.buckets.size(); ++i)
     if (!save_bucket(i))
       return stop();
@@ -75,6 +76,9 @@ bool backup_run::look() {
     why_ = !why_.empty() ? why_ : nodes_.why();
     return false;
   }
+  auto tried = nodes_.ask({"KV.SNAPSHOT", "-", "-"}); // The wrong number keeps it from waiting for a primary.
+  may_use_snapshots_ = tried && !is_not_allowed({errc::bad_request, tried->text});
+  point_.tier = o_.follow ? 1 : 0;
   point_.number = archive_.next_number();
   point_.cluster = text_in(*status, "cluster");
   point_.cluster_id = id_in_cluster(*status, "cluster_id");
@@ -114,6 +118,7 @@ bool backup_run::choose_buckets(const nlohmann::json& status) {
     }
   for (const auto& b : list_in(status, "buckets")) {
     auto name = text_in(b, "name");
+    estimated_keys_[name] = number_in(b, "keys");
     if (o_.buckets.empty() ||
         any_of(o_.buckets, [&](const auto& given) { return nodes_.find_bucket(given)->name == name; }))
       choose_chain(empty_bucket_like(b, point_));
@@ -142,8 +147,9 @@ void backup_run::choose_chain(saved_bucket bucket) {
   const auto* before = archive_.find(point_.number - 1);
   const auto* known = before != nullptr ? before->find_bucket(bucket.name()) : nullptr;
   bucket_chain chain;
-  if (!o_.full && known != nullptr && known->kind() == bucket.kind() && known->partitions == bucket.partitions &&
-      before->partitions == point_.partitions) {
+  bucket.has_pages = saves_pages(bucket);
+  if (!o_.full && known != nullptr && known->has_pages == bucket.has_pages && known->kind() == bucket.kind() &&
+      known->partitions == bucket.partitions && before->partitions == point_.partitions) {
     chain = archive_.chain_of(*before, bucket.name());
     if (chain.size() >= chain_max) {
       chain.clear();
@@ -154,8 +160,16 @@ void backup_run::choose_chain(saved_bucket bucket) {
     }
   }
   bucket.whole = chain.empty();
+  if (!bucket.whole && number_in(bucket.settings, "keep_changes_s") != 0)
+    bucket.feed = known->feed; // They hold until this run has read the bucket to its end.
+  bucket.in_import = !bucket.whole && known->in_import;
   chains_.push_back(std::move(chain));
   point_.buckets.push_back(std::move(bucket));
+}
+
+bool backup_run::saves_pages(const saved_bucket& bucket) const {
+  return may_use_snapshots_ && text_in(bucket.settings, "mode") == "strong" &&
+         number_in(bucket.settings, "keep_changes_s") != 0;
 }
 
 bool backup_run::save_bucket(size_t number) {
@@ -165,7 +179,9 @@ bool backup_run::save_bucket(size_t number) {
   for (auto tries = 1; last == outcome::try_again && tries < snapshot_tries_max; ++tries) {
     progress_->clear();
     std::cerr << fmt::format("bucket {} is {}: {}\n", bucket.name(),
-                             how.by_snapshots ? "read again" : "saved key by key, not as of one moment",
+                             how.by_snapshots    ? "read again"
+                             : how.drift.empty() ? "compared in full"
+                                                 : "saved key by key, not as of one moment",
                              harmless(std::exchange(why_, {})));
     if (how.by_snapshots)
       std::this_thread::sleep_for(snapshot_pause * tries);
@@ -179,18 +195,20 @@ bool backup_run::save_bucket(size_t number) {
       return false;
     bucket.covered.add_gap(std::exchange(why_, {}));
   }
-  return !bucket.is_partial() || count_keys(number);
+  if (!bucket.is_partial() && !bucket.is_estimated)
+    return true;
+  bucket.is_estimated = o_.follow; // A count reads the names of all saved keys.
+  bucket.keys = estimated_keys_[bucket.name()];
+  return o_.follow || count_keys(number);
 }
 
 bool backup_run::count_keys(size_t number) {
   auto& bucket = point_.buckets[number];
   auto chain = chains_[number];
   chain.push_back(&bucket);
-  merged_keys all{archive_.target(), chain, false, order_of(bucket, point_)};
-  bucket.keys = 0;
-  while (auto x = all.next())
-    bucket.keys += x->version != unfinished_version ? 1 : 0;
-  why_ = all.error();
+  auto counted = count_saved_keys(archive_.target(), chain, order_of(bucket, point_));
+  bucket.keys = counted.value_or(0);
+  why_ = counted ? "" : counted.error().text;
   return why_.empty();
 }
 
@@ -223,8 +241,8 @@ bool backup_run::look_for_sharding(const std::string& name, std::optional<saved_
 backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   auto& bucket = point_.buckets[number];
   auto order = order_of(bucket, point_);
-  merged_keys known{archive_.target(), chains_[number], false, order};
-  if (!save_point()) // It makes the folder.
+  merged_keys known{archive_.target(), chains_[number], merged_keys::content::names, order};
+  if (!std::exchange(has_folder_, true) && !save_point()) // It makes the folder.
     return outcome::stopped;
   if (!nodes_.select(bucket.name())) {
     why_ = nodes_.why();
@@ -239,7 +257,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
     is_writable = is_writable && out.finish();
     bucket.parts = out.parts();
     bucket.needs = out.needs();
-    return is_writable = is_writable && save_point();
+    return is_writable = is_writable && (bucket.parts.empty() || save_point());
   };
   bucket_saver saver{nodes_, known, out, order, summary_.errors, [&](uint64_t looked_at) {
                        looked_at_ += looked_at;
@@ -248,8 +266,10 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
                      }};
   auto looked_at_before = looked_at_;
   bucket_scan scan{nodes_, *nodes_.find_bucket(bucket.name())};
-  const auto& source = how.by_snapshots && how.survey ? *how.survey : scan;
-  auto whole = how.by_snapshots ? saver.save_snapshots(source) : saver.save_key_by_key(scan);
+  auto feed = bucket.feed;
+  coverage covered;
+  auto follows_cursor = !how.by_snapshots && !feed.empty();
+  auto whole = read_bucket(number, how, saver, scan, feed, covered);
   auto setback = saver.set_back_by();
   auto is_set_back = setback != bucket_saver::setback::none;
   auto is_unreadable = !whole && is_writable && out.error().empty() && known.error().empty() && !interrupted();
@@ -264,30 +284,67 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
     if (!discard_parts(bucket))
       return outcome::stopped;
     why_ = sharded ? "it has been sharded" : saver.error();
-    how.by_snapshots = sharded || setback != bucket_saver::setback::no_snapshots;
-    how.drift = how.by_snapshots ? "" : why_;
-    if (sharded) {
-      bucket = std::move(*sharded);
+    how.by_snapshots = sharded || (how.by_snapshots && setback != bucket_saver::setback::no_snapshots);
+    how.drift = how.by_snapshots || follows_cursor ? "" : why_;
+    if (follows_cursor)
+      bucket.feed.clear();
+    if (sharded || (bucket.has_pages && !how.by_snapshots)) {
+      bucket = sharded ? std::move(*sharded) : saved_bucket{bucket.settings, true, 0, 0, {}, bucket.partitions};
+      bucket.has_pages = how.by_snapshots && saves_pages(bucket);
       chains_[number].clear();
     }
     if (may_have_lost_some && !is_set_back) // The next try looks at once for the partitions that are left.
       nodes_.shorten_patience(patience_after_gap);
     return outcome::try_again;
   }
+  if (is_unreadable && bucket.has_pages) { // Some heads would not fit their pages, so the bucket stays as it was.
+    if (!discard_parts(bucket))
+      return outcome::stopped;
+    why_ = saver.error();
+    return outcome::unreadable;
+  }
   bucket.keys = saver.keys();
+  bucket.is_estimated = follows_cursor;
   bucket.missing = saver.missing();
-  bucket.in_import = saver.has_found_import();
-  bucket.covered = source.covered();
+  bucket.in_import = saver.has_found_import().value_or(bucket.in_import);
+  bucket.covered = std::move(covered);
   bucket.covered.drift = how.drift;
   bytes_ += out.bytes();
   if (!end_part()) { // Also of a try that was interrupted: nothing need be read twice.
     why_ = !out.error().empty() ? out.error() : why_;
     return outcome::stopped;
   }
+  if (whole && bucket.missing == 0)
+    bucket.feed = std::move(feed);
   summary_.changed += saver.changed();
   summary_.gone += saver.gone();
   why_ = saver.error();
   return whole ? outcome::saved : is_unreadable ? outcome::unreadable : outcome::stopped;
+}
+
+bool backup_run::read_bucket(size_t number, const method& how, bucket_saver& saver, bucket_scan& scan,
+                             std::vector<std::string>& feed, coverage& covered) {
+  const auto& bucket = point_.buckets[number];
+  if (how.by_snapshots) {
+    const auto& source = how.survey ? *how.survey : scan;
+    covered = source.covered();
+    return bucket.has_pages ? saver.save_records(source, feed) : saver.save_snapshots(source);
+  }
+  if (!feed.empty()) {
+    auto whole = saver.save_changes(scan, feed.front(), covered.unread);
+    if (covered.unread.size() >= number_in(bucket.settings, "w")) // The number is 0 for "local".
+      covered.lacking = covered.unread;
+    return whole;
+  }
+  // The cursor from before the scan serves the next run, if the scan has read all members that the cursor stands for.
+  auto before =
+      scan.bucket().has_feed && !scan.bucket().strong ? read_feed(nodes_, "$", {"COUNT", "0"}) : fail("no feed");
+  auto whole = saver.save_key_by_key(scan);
+  covered = scan.covered();
+  if (before && covered.gap.empty() &&
+      all_of(covered.unread, [&](const auto& x) { return before->unread.count(x) > 0; }))
+    feed = {before->cursor};
+  return whole;
 }
 
 bool backup_run::discard_parts(saved_bucket& bucket) {

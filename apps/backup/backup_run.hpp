@@ -24,6 +24,9 @@ struct backup_options : transfer_options {
   std::vector<std::string> buckets; ///< Names or dbs; empty: all.
   std::optional<uint64_t> late_after_s;
   bool full = false, list = false, check = false, json = false;
+  bool follow = false;
+  uint32_t every_s = 5;
+  std::vector<std::string> keep_for; ///< As in parse_tier_ages(). Empty: the usual ages.
 };
 
 /// The result of a backup run.
@@ -68,6 +71,11 @@ private:
   outcome try_bucket(size_t number, method& how);
   /// Fills `how.survey` for a strong bucket. @returns false if no partition is served.
   bool can_read_some(const std::string& name, method& how);
+  /// Runs the saver in the way that the bucket allows. @param feed as in saved_bucket, before and after.
+  bool read_bucket(size_t number, const method& how, bucket_saver& saver, bucket_scan& scan,
+                   std::vector<std::string>& feed, coverage& covered);
+  /// True if the bucket is strong, has a feed, and may be read by snapshots.
+  bool saves_pages(const saved_bucket& bucket) const;
   bool discard_parts(saved_bucket& bucket);
   /// Counts the keys of a bucket with a gap, of which some come from earlier backups.
   bool count_keys(size_t number);
@@ -85,7 +93,9 @@ private:
   backup_point& point_;
   pipeline nodes_;
   std::unique_ptr<progress> progress_;
-  std::vector<bucket_chain> chains_; ///< What is saved already, by bucket.
+  std::vector<bucket_chain> chains_;               ///< What is saved already, by bucket.
+  std::map<std::string, uint64_t> estimated_keys_; ///< By bucket.
+  bool has_folder_ = false, may_use_snapshots_ = false;
   uint64_t looked_at_ = 0, bytes_ = 0;
   std::string why_;
 };

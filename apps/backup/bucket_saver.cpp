@@ -48,6 +48,7 @@ bool bucket_saver::goes_on() {
 void bucket_saver::begin(const std::string& bucket, const bucket_scan::partition_gaps& gaps) {
   bucket_ = bucket;
   gaps_ = &gaps;
+  has_found_import_ = false;
   next_known_ = known_.next();
 }
 
@@ -63,10 +64,14 @@ bool bucket_saver::save_snapshots(const bucket_scan& survey) {
   auto done = scan.open();
   while (done && scan.has_more())
     done = save_page(scan);
+  return end_snapshots(scan, done) && finish();
+}
+
+bool bucket_saver::end_snapshots(snapshot_scan& scan, const result<void>& done) {
   if (done || has_snapshot_ended(done.error()))
     scan.close();
   if (done)
-    return finish();
+    return true;
   setback_ = has_snapshot_ended(done.error()) ? setback::snapshot_ended
              : is_not_allowed(done.error())   ? setback::no_snapshots
                                               : setback::none;
@@ -143,7 +148,7 @@ bool bucket_saver::compare(const std::vector<std::string>& listed) {
     if (before != nullptr && order_.before(key, *before)) // Others would be taken for ones that are gone.
       return fail("the node lists keys in an order that this program does not know: it is of another release");
     before = &key;
-    has_found_import_ = has_found_import_ || key == importer::marker_key;
+    has_found_import_ = has_found_import_.value_or(false) || key == importer::marker_key;
     if (!last_.empty() && !order_.before(last_, key)) // Another node has begun its partition anew.
       continue;
     for (; next_known_ && order_.before(next_known_->key, key); next_known_ = known_.next())

@@ -1,12 +1,15 @@
 // Saves what has changed in one bucket since the backup before: compares the versions of all keys with those that are
 // saved already, and reads only the values of others. A strong bucket is read from a snapshot of each partition, and
 // these are opened at one moment. In a partition that cannot be read in full, no key is recorded as gone.
+//
+// With a change feed, only the keys that it names are examined (bucket_saver_feed.cpp).
 #pragma once
 
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/part_writer.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/snapshot_scan.hpp"
+#include "protocol/changes/change.hpp"
 
 #include <functional>
 #include <optional>
@@ -28,15 +31,22 @@ public:
   /// @pre The bucket is selected.
   bool save_snapshots(const bucket_scan& survey);
   bool save_key_by_key(bucket_scan& scan);
-  /// Why save_snapshots() has failed, if another try may succeed.
-  enum class setback : uint8_t { none, snapshot_ended, no_snapshots };
+  /// As save_snapshots(), for saved_bucket::has_pages. It compares only the partitions whose log does not reach back.
+  /// @param places as in saved_bucket::feed, before and after.
+  bool save_records(const bucket_scan& survey, std::vector<std::string>& places);
+  /// For a leaderless bucket. keys() is not known afterwards. @param cursor before and after.
+  /// @param unread gets the members that could not be asked.
+  bool save_changes(bucket_scan& scan, std::string& cursor, std::set<std::string>& unread);
+  /// Why a try has failed, if another one may succeed.
+  enum class setback : uint8_t { none, snapshot_ended, no_snapshots, cursor_too_old };
   setback set_back_by() const { return setback_; }
 
   uint64_t keys() const { return keys_; }
   uint64_t changed() const { return changed_; }
   uint64_t gone() const { return gone_; }
   uint64_t missing() const { return missing_; }
-  bool has_found_import() const { return has_found_import_; }
+  /// Nothing: the feed has not named the marker of an import.
+  std::optional<bool> has_found_import() const { return has_found_import_; }
   const std::string& error() const { return error_; }
 
 private:
@@ -67,6 +77,12 @@ private:
   void write_gone(const std::string& key);
   void could_not_read(const looked_at& x, const std::string& why);
   bool goes_on();
+  bool end_snapshots(snapshot_scan& scan, const result<void>& done);
+  result<void> save_partition(snapshot_scan& scan, const open_snapshot& from, std::string& place);
+  result<void> compare_records(snapshot_scan& scan, const open_snapshot& from);
+  /// @param names in the order of the backup.
+  result<void> save_named(snapshot_scan& scan, const open_snapshot& from, const std::vector<std::string>& names);
+  void write_change(protocol::change&& x, std::string version);
 
   pipeline& nodes_;
   merged_keys& known_;
@@ -82,7 +98,7 @@ private:
   size_t written_ = 0; ///< So many of the page are done with.
   std::string last_;   ///< Of all keys that were listed.
   uint64_t keys_ = 0, changed_ = 0, gone_ = 0, missing_ = 0;
-  bool has_found_import_ = false;
+  std::optional<bool> has_found_import_;
   setback setback_ = setback::none;
   std::string error_;
 };

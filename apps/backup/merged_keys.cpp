@@ -1,5 +1,6 @@
 #include "apps/backup/merged_keys.hpp"
 
+#include "apps/backup/part_writer.hpp"
 #include "config/loose_json.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -9,34 +10,38 @@
 namespace crema::cli {
 
 partition_id key_order::partition_of(std::string_view key) const {
+  if (auto holder = has_pages ? partition_of_page(key) : std::nullopt)
+    return static_cast<partition_id>(*holder);
   return one_partition ? partition_id{0} : protocol::partition_of(key, partitions);
 }
 
+uint32_t key_order::section_of(std::string_view key) const {
+  return 2U * partition_of(key) + (has_pages && partition_of_page(key) ? 0 : 1);
+}
+
 bool key_order::before(std::string_view a, std::string_view b) const {
-  auto of_a = partition_of(a), of_b = partition_of(b);
+  auto of_a = section_of(a), of_b = section_of(b);
   return of_a != of_b ? of_a < of_b : a < b;
 }
 
 key_order order_of(const saved_bucket& bucket, const backup_point& point) {
   return {static_cast<uint32_t>(bucket.partitions != 0 ? bucket.partitions : point.partitions),
-          config::text_in(bucket.settings, "transactions") == "bucket"};
+          config::text_in(bucket.settings, "transactions") == "bucket", bucket.has_pages};
 }
 
-merged_keys::merged_keys(backup_target& target, const bucket_chain& chain, bool with_values, const key_order& order)
-    : target_(target), order_(order) {
+merged_keys::merged_keys(backup_target& target, const bucket_chain& chain, content what, const key_order& order)
+    : target_(target), content_(what), order_(order) {
   for (const auto* bucket : chain) {
     auto& x = sources_.emplace_back();
     for (const auto& part : bucket->parts)
-      x.files.push_back((with_values ? part.values : part.keys).name);
+      x.files.push_back((what == content::keys || what == content::names ? part.keys : part.values).name);
   }
-  for (size_t i = 0; i < sources_.size(); ++i)
-    advance(i);
 }
 
 bool merged_keys::is_later(size_t a, size_t b) const {
   const auto &x = sources_[a], &y = sources_[b];
-  if (x.partition != y.partition)
-    return x.partition > y.partition;
+  if (x.section != y.section)
+    return x.section > y.section;
   auto order = x.head.key.compare(y.head.key);
   return order != 0 ? order > 0 : a < b;
 }
@@ -54,7 +59,7 @@ bool merged_keys::read_head(source& x) {
     if (key)
       x.head = {std::move(*key), {}, {}};
     if (key || read_line(x)) {
-      x.partition = order_.partition_of(x.head.key);
+      x.section = order_.section_of(x.head.key);
       return true;
     }
     x.reader.reset();
@@ -90,16 +95,48 @@ size_t merged_keys::take_first() {
 }
 
 std::optional<saved_key> merged_keys::next() {
+  while (!unfinished_) {
+    auto x = next_line();
+    if (!x || !order_.has_pages || (content_ != content::keys && content_ != content::values))
+      return x;
+    auto is_page = partition_of_page(x->key).has_value();
+    if (!is_page && x->record.empty())
+      return x;
+    if (!is_page)
+      unfinished_ = std::make_unique<paged_key>(std::move(*x), *pages_);
+    else if (auto kept = content_ == content::values ? pages_->add(*x) : result<void>{}; !kept)
+      error_ = kept.error().text;
+  }
+  auto line = unfinished_->next();
+  if (!line || line->ends_key())
+    unfinished_.reset();
+  if (!line)
+    error_ = line.error().text;
+  return line ? std::optional{std::move(*line)} : std::nullopt;
+}
+
+std::optional<saved_key> merged_keys::next_line() {
+  if (!std::exchange(has_begun_, true))
+    for (size_t i = 0; i < sources_.size(); ++i)
+      advance(i);
   while (!heap_.empty() && error_.empty()) {
     auto first = take_first();
     auto found = std::exchange(sources_[first].head, {});
     while (!heap_.empty() && sources_[heap_.front()].head.key == found.key)
       advance(take_first());
     advance(first); // Only now, because its next line may be another part of the same key.
-    if (error_.empty() && !found.gone())
+    if (error_.empty() && (!found.gone() || content_ == content::changes))
       return found;
   }
   return std::nullopt;
+}
+
+result<uint64_t> count_saved_keys(backup_target& target, const bucket_chain& chain, const key_order& order) {
+  merged_keys all{target, chain, merged_keys::content::keys, order};
+  uint64_t keys = 0;
+  while (auto x = all.next())
+    keys += x->version != unfinished_version ? 1 : 0;
+  return all.error().empty() ? result<uint64_t>{keys} : fail(all.error());
 }
 
 } // namespace crema::cli

@@ -23,6 +23,7 @@ constexpr const char* collections_marker = "support for collections in this rele
 constexpr const char* deadlines_marker = "support for expiring hash fields in this release";
 /// Older releases would merge the backups of such a bucket in the wrong order.
 constexpr const char* partitions_marker = "support for buckets that were sharded later in this release";
+constexpr const char* pages_marker = "support for the pages of collections in this release";
 
 json json_of(const file_facts& x) { return {{"name", x.name}, {"bytes", x.bytes}, {"sha256", x.sha256}}; }
 
@@ -61,6 +62,8 @@ saved_bucket bucket_in(const json& tree) {
   x.settings = tree.value("settings", json::object());
   x.whole = flag_in(tree, "whole");
   x.in_import = flag_in(tree, "in_import");
+  x.feed = config::texts_in(tree, "feed");
+  x.is_estimated = flag_in(tree, "estimated");
   x.keys = number_in(tree, "keys");
   x.missing = number_in(tree, "missing");
   x.partitions = number_in(tree, "partitions");
@@ -70,6 +73,8 @@ saved_bucket bucket_in(const json& tree) {
       x.needs = saved_bucket::feature::collections;
     else if (file_in(part, "keys").name == deadlines_marker)
       x.needs = saved_bucket::feature::field_deadlines;
+    else if (file_in(part, "keys").name == pages_marker)
+      x.has_pages = true;
     else if (file_in(part, "keys").name != partitions_marker)
       x.parts.push_back({file_in(part, "keys"), file_in(part, "values")});
   return x;
@@ -193,6 +198,8 @@ std::string to_text(const backup_point& x) {
       parts.push_back({{"keys", marker}, {"values", marker}});
     if (auto other_order = json_of({partitions_marker, 0, ""}); b.partitions != 0 && !b.whole)
       parts.push_back({{"keys", other_order}, {"values", other_order}});
+    if (auto pages = json_of({pages_marker, 0, ""}); b.has_pages)
+      parts.push_back({{"keys", pages}, {"values", pages}});
     for (const auto& part : b.parts)
       parts.push_back({{"keys", json_of(part.keys)}, {"values", json_of(part.values)}});
     buckets.push_back({{"settings", b.settings},
@@ -202,6 +209,10 @@ std::string to_text(const backup_point& x) {
                        {"parts", std::move(parts)}});
     if (b.partitions != 0)
       buckets.back()["partitions"] = b.partitions;
+    if (!b.feed.empty())
+      buckets.back()["feed"] = b.feed;
+    if (b.is_estimated)
+      buckets.back()["estimated"] = true;
     if (b.in_import)
       buckets.back()["in_import"] = true;
     if (!b.covered.unread.empty() || !b.covered.is_whole())
@@ -220,6 +231,9 @@ std::string to_text(const backup_point& x) {
             {"buckets", buckets},
             {"users", json::array()},
             {"users_missing", as_utf8(x.users_missing)}};
+  for (auto [name, number] : {std::pair{"builds_on", x.builds_on}, {"tier", x.tier}})
+    if (number != 0)
+      tree[name] = number;
   for (const auto& line : x.users) // Older releases take only text for a user.
     if (auto user = bytes_as("line", line); user.contains("line"))
       tree["users"].push_back(line);
@@ -255,6 +269,8 @@ std::optional<backup_point> point_in(std::string_view text) {
   x.partitions = number_in(tree, "partitions");
   x.begun_ms = number_in(tree, "begun_ms");
   x.ended_ms = number_in(tree, "ended_ms");
+  x.builds_on = number_in(tree, "builds_on") < x.number ? number_in(tree, "builds_on") : 0;
+  x.tier = number_in(tree, "tier");
   x.complete = flag_in(tree, "complete");
   x.users = config::texts_in(tree, "users");
   for (const auto& user : list_in(tree, "binary_users"))

@@ -4,6 +4,7 @@
 #include "apps/backup/packed_file.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/coverage.hpp"
+#include "base/containers.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -36,6 +37,12 @@ struct saved_bucket {
   /// With a gap, the keys that could not be read are as the backup before has them, or not there.
   coverage covered{};
   bool in_import = false; ///< An unfinished import had postponed the expiry of its keys.
+  /// Its large collections are stored as heads and pages (saved_key.hpp). All backups of a chain agree on this.
+  bool has_pages = false;
+  /// Where the next run goes on in the change feed: the cursor of a leaderless bucket, or the place of each strong
+  /// partition. An empty one makes that run compare all keys.
+  std::vector<std::string> feed{};
+  bool is_estimated = false; ///< `keys` is the cluster's estimate.
 
   /// True if a key that the backup lacks may have existed when it began.
   bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }
@@ -55,6 +62,8 @@ struct backup_point {
   uint64_t nodes = 0, partitions = 0;
   uint64_t begun_ms = 0, ended_ms = 0; ///< Since 1970.
   bool complete = false;               ///< The run has ended. Else it was interrupted, and only helps the next one.
+  uint64_t builds_on = 0;              ///< The backup that its changes refer to. 0: the one before.
+  uint64_t tier = 0; ///< Not 0: `crema backup --follow` has made it, and thins it by age (point_tiers.hpp).
   std::vector<saved_bucket> buckets;
   std::vector<std::string> users; ///< As ACL LIST tells them.
   std::string users_missing;      ///< Why they are not there.
@@ -63,10 +72,14 @@ struct backup_point {
   std::vector<std::string> gaps;     ///< Why the list of buckets, the users or the settings may be wrong.
   std::vector<std::string> refused;  ///< The users and settings that the backup's user may not read, in words.
 
+  uint64_t base() const { return builds_on != 0 ? builds_on : number - 1; }
   /// True if its run has failed for something that it lacks.
   bool is_partial() const;
   const saved_bucket* find_bucket(const std::string& name) const;
   uint64_t keys() const;
+  bool has_estimates() const {
+    return any_of(buckets, [](const auto& b) { return b.is_estimated; });
+  }
   uint64_t bytes() const; ///< Of its own files.
 };
 

@@ -1,7 +1,10 @@
 // crema restore: writes what `crema backup` has saved into a cluster, of whatever size.
+#include "apps/backup/moment.hpp"
 #include "apps/backup/restore_run.hpp"
 #include "apps/commands.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/wall_clock.hpp"
+#include "base/whole_number.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -16,6 +19,15 @@ int restore_with_report(restore_run& run) {
   std::cout.rdbuf(output);
   std::cout << dump(run.report());
   return code;
+}
+
+void choose_moment(const std::string& text, restore_options& options) {
+  options.at = protocol::parse_whole<uint64_t>(text.substr(text.rfind('+', 0) == 0 ? 1 : 0)).value_or(0);
+  options.at_ms = options.at == 0 ? parse_moment_ms(text, ms_since_1970()) : std::nullopt;
+  if (options.at == 0 && !options.at_ms)
+    throw CLI::ValidationError{"--at", std::string{"neither a time nor the number of a backup (allowed: a number that "
+                                                   "crema backup --list shows, or a time such as "} +
+                                           moments_allowed + ")"};
 }
 
 int restore(const restore_options& options) {
@@ -43,9 +55,11 @@ void add_restore_command(CLI::App& app, action& chosen) {
       ->required();
   add_transfer_options(*command, *options, "Only this bucket or db (default: all, with users and function libraries)");
   command
-      ->add_option("--at", options->at,
-                   "The number of the backup, as crema backup --list shows it (default: the newest)")
-      ->check(CLI::PositiveNumber);
+      ->add_option_function<std::string>(
+          "--at", [options](const std::string& text) { choose_moment(text, *options); },
+          "A time, such as 14:02 or '10 minutes ago', or the number of a backup from crema backup --list (default: the "
+          "newest)")
+      ->type_name("TIME|NUMBER");
   command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket");
   command->add_flag("--overwrite", options->overwrite,
                     "Also into buckets that have keys: those that the backup has are replaced, others stay");
@@ -69,7 +83,7 @@ void add_restore_command(CLI::App& app, action& chosen) {
       "Buckets that the cluster lacks are created. Nothing is changed if a file is damaged, a bucket has keys "
       "already,\nor the keys have no room.\nExamples:\n  crema restore /backups/shop --address 10.0.0.1:6401\n"
       "  crema restore /backups/shop --at 12 --missing\n"
-      "  crema restore /backups/shop --at 12 --bucket carts --exact\n"
+      "  crema restore /backups/shop --at 14:02 --bucket carts --exact\n"
       "  crema restore /backups/shop --at 12 --bucket carts --into carts-before");
   command->callback([options, &chosen] { chosen = [options] { return restore(*options); }; });
 }

@@ -6,11 +6,14 @@
 #include <cstdint>
 #include <string>
 
+#include <optional>
+
 namespace crema::cli {
 
 struct restore_options : transfer_options {
   std::string directory;
-  uint64_t at = 0; ///< 0: the newest.
+  uint64_t at = 0;               ///< 0: the newest.
+  std::optional<uint64_t> at_ms; ///< In place of `at`: the last one that had ended by then.
   std::string into;
   bool overwrite = false, dry_run = false;
   bool missing = false, writers_stopped = false;

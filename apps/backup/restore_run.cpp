@@ -1,6 +1,7 @@
 #include "apps/backup/restore_run.hpp"
 
 #include "apps/backup/damage_check.hpp"
+#include "apps/backup/moment.hpp"
 #include "apps/backup/users.hpp"
 #include "apps/ctl/shard_command.hpp"
 #include "apps/ctl/status_table.hpp"
@@ -94,6 +95,8 @@ nlohmann::json restore_run::report() const {
               {"begun_ms", point_->begun_ms},
               {"cluster", point_->cluster},
               {"marks", marks_of(*point_, o_.bucket)}});
+  if (o_.at_ms)
+    x["at_ms"] = *o_.at_ms;
   for (const auto& step : plan_.steps) {
     x["buckets"].push_back({{"name", step.saved->name()},
                             {"keys", step.saved->keys},
@@ -125,8 +128,8 @@ bool restore_run::stop(std::string why) {
 }
 
 merged_keys restore_run::keys_of(const restore_step& step, bool with_values) {
-  return {archive_.target(), archive_.chain_of(*point_, step.saved->name()), with_values,
-          order_of(*step.saved, *point_)};
+  return {archive_.target(), archive_.chain_of(*point_, step.saved->name()),
+          with_values ? merged_keys::content::values : merged_keys::content::keys, order_of(*step.saved, *point_)};
 }
 
 saved_key_list restore_run::list_of(const restore_step& step) {
@@ -134,7 +137,7 @@ saved_key_list restore_run::list_of(const restore_step& step) {
 }
 
 bool restore_run::prepare() {
-  if (!choose_point() || !is_whole())
+  if (!(o_.at_ms ? choose_point_by_time(*o_.at_ms) : choose_point()) || !is_whole() || !count_keys())
     return false;
   if (!nodes_.open())
     return refuse(nodes_.why());
@@ -164,6 +167,52 @@ bool restore_run::choose_point() {
     return true;
   auto wanted = o_.at == 0 ? "no complete backup" : fmt::format("no complete backup {}", o_.at);
   return refuse(fmt::format("{} has {}{}", o_.directory, wanted, known.empty() ? "" : " (there are: " + known + ")"));
+}
+
+/// A backup may show any write from before its end. One that could not read a bucket has an older state of it.
+bool restore_run::choose_point_by_time(uint64_t at_ms) {
+  const backup_point *first = nullptr, *partial = nullptr;
+  for (const auto& x : archive_.points()) {
+    const auto* saved = o_.bucket.empty() ? nullptr : x.find_bucket(o_.bucket);
+    if (!x.complete || (saved == nullptr && !o_.bucket.empty() && !x.left_out.empty()))
+      continue;
+    first = first != nullptr ? first : &x;
+    if (x.ended_ms <= at_ms)
+      ((saved != nullptr ? saved->is_partial() : x.is_partial()) ? partial : point_) = &x;
+  }
+  if (point_ == nullptr)
+    point_ = std::exchange(partial, nullptr);
+  auto wanted = moment_with_zone(at_ms);
+  if (point_ == nullptr)
+    return refuse(fmt::format("{} has no backup that had ended by {}{} (`crema backup {} --list` shows them)",
+                              o_.directory, wanted,
+                              first != nullptr ? "; the first ended at " + moment_with_zone(first->ended_ms + 999) : "",
+                              shell_word(o_.directory)));
+  if (!o_.quiet || o_.dry_run)
+    std::cout << fmt::format("--at is {}: backup {} has the writes until {}, which is {} s earlier\n", wanted,
+                             point_->number, moment_with_zone(point_->begun_ms),
+                             (at_ms - std::min(at_ms, point_->begun_ms)) / 1000);
+  if (partial != nullptr && partial->number > point_->number)
+    std::cerr << fmt::format("warning: the later backups up to {} are partial, and are passed over\n", partial->number);
+  if (auto next = archive_.damaged().upper_bound(point_->number); next != archive_.damaged().end())
+    std::cerr << "warning: " << next->second << ", and may have been closer to that time\n";
+  return true;
+}
+
+bool restore_run::count_keys() {
+  if (!point_->has_estimates())
+    return true;
+  counted_ = *point_;
+  point_ = &counted_;
+  for (auto& b : counted_.buckets) {
+    if (!b.is_estimated || !(o_.bucket.empty() || b.is_called(o_.bucket)))
+      continue;
+    auto keys = count_saved_keys(archive_.target(), archive_.chain_of(counted_, b.name()), order_of(b, counted_));
+    if (!keys)
+      return refuse(keys.error().text + "; nothing was changed");
+    b.keys = *keys;
+  }
+  return true;
 }
 
 bool restore_run::is_whole() {

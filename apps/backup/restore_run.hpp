@@ -24,6 +24,8 @@ private:
   /// All that may refuse, before anything is changed. @returns false, and has noted why; so do the others.
   bool prepare();
   bool choose_point();
+  bool choose_point_by_time(uint64_t at_ms);
+  bool count_keys();
   bool is_whole();
   bool are_empty();
   bool can_fill_in();
@@ -58,6 +60,7 @@ private:
   failures failures_;
   key_restorer keys_{o_, nodes_, room_, failures_};
   const backup_point* point_ = nullptr;
+  backup_point counted_; ///< A copy of the point with exact numbers of keys, if it had estimates.
   restore_plan plan_;
   uint64_t removed_ = 0;
   bool has_begun_ = false;

@@ -5,7 +5,11 @@
 //   {"key": "b", "gone": true}
 //   {"key": "c", "version": "3-17", "type": "set", "commands": [["sadd", "milk", "tea"]]}
 //
-// A large collection has one line for each of its parts (apps/transfer/collection_part.hpp).
+// A large collection has one line for each of its parts (apps/transfer/collection_part.hpp). In a strong bucket with a
+// change feed, it is saved as the primary stores it instead: the head under its key, and each page under a name with
+// the number of its partition. A later backup then has only the pages that have changed.
+//
+//   {"key": "d", "version": "3-18", "record_base64": "..."}
 #pragma once
 
 #include "apps/transfer/collection_part.hpp"
@@ -28,6 +32,7 @@ struct saved_key {
   std::string version;                   ///< As KV.VERSION tells it. Empty: the key is gone.
   std::vector<saved_value> values;       ///< Newest first; none in a list of keys.
   std::optional<collection_part> part{}; ///< In place of values.
+  std::string record{};                  ///< Likewise: a head or a page.
 
   bool gone() const { return version.empty(); }
   bool begins_key() const { return !part || part->number == 1; }

@@ -1,7 +1,6 @@
 #include "apps/backup/thinning.hpp"
 
-#include "apps/backup/merged_keys.hpp"
-#include "apps/backup/part_writer.hpp"
+#include "apps/backup/rebasing.hpp"
 #include "apps/transfer/interrupt.hpp"
 
 #include <algorithm>
@@ -76,39 +75,6 @@ result<std::vector<const backup_point*>> last_whole_ones(const archive& backups,
   return found;
 }
 
-/// Writes the whole bucket as one.
-result<void> join_chain(archive& backups, const backup_point& point, saved_bucket& bucket) {
-  auto chain = backups.chain_of(point, bucket.name());
-  if (chain.empty())
-    return fail(backups.error());
-  merged_keys all{backups.target(), chain, true, order_of(bucket, point)};
-  // No bucket has a + in its name.
-  part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + "+all", true};
-  while (auto x = all.next()) {
-    if (interrupted())
-      return fail("interrupted");
-    if (!out.write(*x) || (out.is_long() && !out.finish()))
-      return fail(out.error());
-  }
-  if (!all.error().empty() || !out.finish())
-    return fail(!all.error().empty() ? all.error() : out.error());
-  bucket.parts = out.parts();
-  bucket.needs = out.needs();
-  bucket.whole = true;
-  return {};
-}
-
-/// Makes a backup independent of those before it.
-result<backup_point> detach(archive& backups, const backup_point& point) {
-  auto joined = point;
-  for (auto& bucket : joined.buckets)
-    if (auto done = bucket.whole ? result<void>{} : join_chain(backups, point, bucket); !done)
-      return fail(done.error().text + (backups.remove_unused(point) ? "" : "; " + backups.error()));
-  if (!backups.save(joined))
-    return fail(backups.error());
-  return joined;
-}
-
 } // namespace
 
 result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count) {
@@ -127,7 +93,9 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   std::vector<const backup_point*> staying{oldest};
   std::vector<uint64_t> going; // The newest first, so that what is left can be restored at any moment.
   for (auto x = points.rbegin(); x != points.rend(); ++x)
-    if (x->number < oldest->number && contains(whole_ones, &*x)) {
+    if (x->number > oldest->number && x->base() < oldest->number) { // A point of `crema backup --follow`.
+      staying.insert(staying.begin(), &*x);
+    } else if (x->number < oldest->number && contains(whole_ones, &*x)) {
       staying.push_back(&*x);
       done.spared.insert(done.spared.begin(), x->number);
     } else if (x->number < oldest->number) {
@@ -139,7 +107,7 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   std::sort(going.rbegin(), going.rend());
   std::vector<backup_point> detached;
   for (size_t i = 0; i < staying.size() && !going.empty() && staying[i]->number > going.back(); ++i) {
-    CREMA_TRY(detached.emplace_back(), detach(backups, *staying[i]));
+    CREMA_TRY(detached.emplace_back(), rebase(backups, *staying[i], 0));
   }
   // From here on nothing that stays needs what goes. A reader may still go by the manifests that it has read before.
   CREMA_TRY(auto is_alone, going.empty() ? result<bool>{true} : backups.target().exclude_readers());

@@ -57,6 +57,8 @@ std::string format_buckets(const nlohmann::json& topology) {
       text += fmt::format("{}: n_per_zone {}\n", harmless(text_in(b, "name")), copies);
     if (b.contains("pr") || b.contains("pw"))
       text += fmt::format("{}: pr {}, pw {}\n", harmless(text_in(b, "name")), number_in(b, "pr"), number_in(b, "pw"));
+    if (auto seconds = number_in(b, "keep_changes_s"); seconds != 0)
+      text += fmt::format("{}: keep_changes_s {}\n", harmless(text_in(b, "name")), seconds);
     if (auto zone = text_in(b, "primary_zone"); !zone.empty())
       text += fmt::format("{}: primary_zone {}\n", harmless(text_in(b, "name")), harmless(zone));
     if (auto bytes = number_in(b, "maxmemory"); bytes > 0)
@@ -172,6 +174,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
       joined(protocol::setting_names(protocol::scope::every, {"n", "min_in_sync"})) + ", transactions,\n" +
       config::optional_settings_in_words() +
       ".\n"
+      "keep_changes_s=SECONDS turns on the change feed of any bucket, and keep_changes_bytes limits it.\n"
       "set keeps omitted fields. create defaults to n=3 (at most the number of nodes), r and w a majority of n\n(1 in "
       "a causal bucket), and the lowest free db. Default values of r and w follow n. Changing n adds or\nremoves "
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"

@@ -64,7 +64,8 @@ void fold_unused_dbs(json& status) {
       dbs.push_back(static_cast<uint32_t>(number_in(b, "db")));
       continue;
     }
-    for (const char* name : {"ordered_pipelines", "partition", "read_repair", "was_one_partition"})
+    for (const char* name :
+         {"keep_changes_s", "keep_changes_bytes", "ordered_pipelines", "partition", "read_repair", "was_one_partition"})
       b.erase(name);
     buckets.push_back(std::move(b));
   }

@@ -2,8 +2,9 @@
 // any other from a bucket_scan.
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
-#include "apps/dump/collection_dumper.hpp"
+#include "apps/dump/dump_follower.hpp"
 #include "apps/dump/dump_report.hpp"
+#include "apps/dump/key_dumper.hpp"
 #include "apps/dump/output.hpp"
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
@@ -11,7 +12,6 @@
 #include "apps/dump/text_output.hpp"
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/cluster_settings.hpp"
-#include "apps/transfer/collection_scan.hpp"
 #include "apps/transfer/import_marker.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/options.hpp"
@@ -34,19 +34,6 @@
 namespace crema::cli {
 
 namespace {
-
-struct dump_options : transfer_options {
-  std::string match = "*";
-  std::string output;
-  std::string format = "json";
-  std::string cursor; ///< The text of a dump_cursor.
-  bool append = false;
-  std::string group;
-  bool reachable = false;
-
-  bool is_rdb() const { return format == "rdb" || format == "rdb-valkey"; }
-  bool is_limited() const { return reachable || !group.empty(); }
-};
 
 class dump_run final : snapshot_dumper::sink {
 public:
@@ -275,90 +262,15 @@ private:
       rdb_ ? rdb_->write_mark(line) : text_->write_mark(line);
   }
 
-  /// A strong bucket gives many keys per request. Each remaining key takes a request, and a collection takes several.
-  bool dump_keys(bucket_scan& scan, std::vector<std::string> listed) {
-    std::vector<std::string> keys, collections;
-    for (auto& key : listed)
-      if (!rdb_ || rdb_->is_new(key))
-        keys.push_back(std::move(key));
-    collection_dumper dumper{nodes_, *nodes_.find_bucket(bucket_.name),
-                             [this](record&& x) { return put(std::move(x)); }};
-    if (bucket_.strong) {
-      auto rest = dumper.dump_small(keys);
-      if (!rest)
-        return false;
-      keys = std::move(*rest);
-    }
-    if (!dump_by_scan(scan, keys))
-      return false;
-    std::vector<bucket_scan::request> requests;
-    requests.reserve(keys.size());
-    for (const auto& key : keys)
-      requests.push_back({key, {{"KV.VERSION", key, "VALUES"}}});
-    auto done = scan.read(requests, [&](size_t i, std::vector<resp_reply>& replies) {
-      if (auto& told = replies.front(); told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
-        collections.push_back(keys[i]);
-      else
-        write_values(keys[i], told);
-      return out_.error().empty();
-    });
-    return done && out_.error().empty() && dump_collections(dumper, collections) && out_.error().empty();
-  }
-
-  /// Writes the large collections of a crdt bucket, and removes them from `keys`.
-  bool dump_by_scan(bucket_scan& scan, std::vector<std::string>& keys) {
-    auto large = keys_to_scan(scan, keys);
-    if (!large)
-      return false;
-    for (const auto& key : *large) {
-      auto found = scan_collection(scan, key);
-      if (!found && is_cluster_lost(found.error()))
-        return false;
-      if (!found)
-        note_failure(key, found.error().text);
-      for (size_t i = 0; found && i < found->parts.size(); ++i)
-        if (!put({bucket_.name, key, {}, std::move(found->parts[i])}))
-          return false;
-      if (!found || !found->parts.empty())
-        keys.erase(std::find(keys.begin(), keys.end(), key));
-    }
-    return true;
-  }
-
-  bool dump_collections(collection_dumper& dumper, const std::vector<std::string>& keys) {
-    for (const auto& key : keys) {
-      auto done = dumper.dump(key);
-      if (!out_.error().empty() || (!done && is_cluster_lost(done.error())))
-        return false;
-      if (!done)
-        note_failure(key, done.error().text);
-    }
-    auto closed = dumper.close();
-    return closed || !is_cluster_lost(closed.error());
+  bool dump_keys(bucket_scan& scan, std::vector<std::string> keys) {
+    erase_if(keys, [this](const std::string& key) { return rdb_ && !rdb_->is_new(key); });
+    return key_dumper{nodes_, scan, [this](record&& x) { return put(std::move(x)); },
+                      [this](const auto& key, const auto& why) { note_failure(key, why); }}
+        .dump(std::move(keys));
   }
 
   void note_failure(const std::string& key, const std::string& why) override {
     report_.fail(fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, why));
-  }
-
-  void write_values(const std::string& key, resp_reply& told) {
-    if (told.is_error())
-      return note_failure(key, without_code(told.text));
-    if (told.elements.empty()) // The key has just gone.
-      return;
-    if (collection_export::is_whole(told))
-      return write_collection(key, told);
-    if (auto values = values_in_reply(told))
-      put({bucket_.name, key, std::move(*values)}); // An error is seen by dump_keys().
-    else
-      report_.fail(values.error().text);
-  }
-
-  void write_collection(const std::string& key, resp_reply& told) {
-    if (auto part = collection_export{nodes_, {}, key, told}.next())
-      put({bucket_.name, key, {}, std::move(*part)});
-    else
-      note_failure(key, part.error().text);
   }
 
   bool write(record&& x) override { return (rdb_ && !rdb_->is_new(x.key)) || put(std::move(x)); }
@@ -441,6 +353,8 @@ private:
 
 int dump_keys_of(const dump_options& options) {
   std::error_code ignored;
+  if (options.follow && options.is_rdb())
+    return failed("an RDB cannot hold changes (allowed with --follow: --format json or resp)"), exit_usage;
   if (options.is_rdb() && (options.append || !options.cursor.empty()))
     return failed("an RDB cannot be continued: leave out --append and --cursor"), exit_usage;
   if (options.is_rdb() && options.output.empty() && ::isatty(STDOUT_FILENO) != 0)
@@ -451,7 +365,7 @@ int dump_keys_of(const dump_options& options) {
       std::filesystem::file_size(options.output, ignored) > 0 && !ignored)
     return failed(options.output + " has a dump already: --append adds the rest"), exit_usage;
   watch_for_interrupts();
-  return dump_run{options}.run();
+  return options.follow ? follow_changes(options) : dump_run{options}.run();
 }
 
 std::string check_cursor(const std::string& text) {
@@ -479,10 +393,21 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")
       ->check(check_cursor);
   command->add_flag("--append", options->append, "Add to the file instead of writing it anew");
+  command->add_flag("--follow", options->follow, "Write all keys, and then their changes and deletions until stopped")
+      ->excludes("--cursor")
+      ->excludes("--group")
+      ->excludes("--reachable");
+  command->add_option("--cursor-file", options->cursor_file, "With --follow: keep the place here, and resume from it")
+      ->needs("--follow");
+  command
+      ->add_flag("--until-caught-up", options->until_caught_up,
+                 "With --follow: end as soon as all acknowledged writes are in the output")
+      ->needs("--follow");
   command->footer("Examples:\n  crema dump --output all.jsonl\n"
                   "  crema dump --bucket carts --match 'cart:*' | gzip > carts.jsonl.gz\n"
                   "  crema dump --format rdb --output dump.rdb\n"
-                  "  crema dump --bucket default --format resp | redis-cli -p 6379 --pipe");
+                  "  crema dump --bucket default --format resp | redis-cli -p 6379 --pipe\n"
+                  "  crema dump --follow --cursor-file standby.cursor | crema load - --address 10.2.0.1:6401");
   command->callback([options, &chosen] {
     if (options->bucket.empty())
       options->bucket = db_of_url_or("");

@@ -2,7 +2,7 @@
 // for each slot, whose older links move to a temporary file.
 #pragma once
 
-#include "apps/dump/temporary_file.hpp"
+#include "apps/transfer/temporary_file.hpp"
 
 #include <cstdint>
 #include <string>

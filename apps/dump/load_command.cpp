@@ -165,6 +165,8 @@ private:
     collection_gatherer gathered{collection_gatherer::limit::none};
     while (auto entry = ahead.next()) {
       auto* x = std::get_if<record>(&entry->what);
+      if (x != nullptr && x->what != record::kind::state)
+        continue;
       auto checked = x != nullptr && checks_room ? expect(*x, repeats) : result<void>{};
       if (checked && x != nullptr)
         checked = check_ahead(*x, gathered, ahead.unit(), entry->number);
@@ -201,7 +203,7 @@ private:
       return false;
     if (collections_.expired() > expired_before)
       return remove_earlier_version(number, x);
-    if (is_whole)
+    if (is_whole && !follows_)
       written_.add(bucket.name, x.key);
     return true;
   }
@@ -210,7 +212,8 @@ private:
   void remember_skipped(const record& x) {
     auto is_live = [now = ms_since_1970()](const auto& v) { return !expired(v.expires_at, now); };
     const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
-    if (bucket != nullptr &&
+    follows_ = follows_ || x.what == record::kind::checkpoint;
+    if (bucket != nullptr && !follows_ &&
         (x.part ? x.part->last && !x.part->cancelled && is_live(*x.part) : any_of(x.values, is_live)))
       written_.add(bucket->name, x.key);
   }
@@ -218,7 +221,7 @@ private:
   /// The last version of a key counts, also if it has expired. A key that the load has not written stays.
   bool remove_earlier_version(uint64_t number, const record& x) {
     const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
-    auto is_written = bucket != nullptr ? written_.has(bucket->name, x.key) : false;
+    auto is_written = bucket != nullptr && !follows_ ? written_.has(bucket->name, x.key) : bucket != nullptr;
     if (!is_written)
       fail(number,
            "key " + config::quoted(x.key) + " has expired, and may keep an earlier value: " + is_written.error().text);
@@ -232,7 +235,37 @@ private:
            nodes_.send({{command_words{"DEL", x.key}}, answered});
   }
 
+  /// `crema dump --follow` stores its cursor once this program has read past a checkpoint. So all earlier lines are
+  /// applied first, and a line that has failed ends the load.
+  bool take_checkpoint() {
+    follows_ = true;
+    if (!collections_.break_off() || !nodes_.finish())
+      return false;
+    if (!failures_.shown().empty() || room_.left_out() > 0)
+      refusal_ = "the load has stopped, because it would go on without the changes that have failed";
+    skip_max_ = refusal_.empty() ? skip_max_ : std::min(skip_max_, checked_);
+    checked_ = done_;
+    return refusal_.empty();
+  }
+
+  bool remove(uint64_t number, const record& x) {
+    if (auto checked = check_bucket_of(x, reader_.unit(), number); !checked) {
+      refusal_ = checked.error().text;
+      return false;
+    }
+    auto answered = [this, number](const std::vector<resp_reply>& replies) {
+      done_ = number;
+      if (replies.front().is_error())
+        fail(number, without_code(replies.front().text));
+    };
+    auto command = x.what == record::kind::flush ? command_words{"FLUSHDB"} : command_words{"DEL", x.key};
+    return collections_.break_off() && nodes_.select(nodes_.find_bucket(bucket_name_of(x))->name) &&
+           nodes_.send({{std::move(command)}, answered});
+  }
+
   bool load(uint64_t number, record& x) {
+    if (x.what != record::kind::state)
+      return x.what == record::kind::checkpoint ? take_checkpoint() : remove(number, x);
     auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
     erase_if(x.values, is_over);
     auto has_expired = x.values.empty() && !x.part;
@@ -258,7 +291,7 @@ private:
     }
     if (x.part)
       return load_part(number, x, *bucket);
-    if (!has_expired)
+    if (!has_expired && !follows_)
       written_.add(bucket->name, x.key);
     if (x.values.size() > 1 && !bucket->siblings)
       ++lost_siblings_[bucket->name];
@@ -304,7 +337,8 @@ private:
   std::map<std::string, uint64_t> lost_siblings_; ///< The number of such keys, by bucket.
   failures failures_;
   std::string refusal_;
-  uint64_t keys_ = 0, expired_ = 0;
+  bool follows_ = false; ///< The input is of `crema dump --follow`, so an expired key replaces any earlier one.
+  uint64_t keys_ = 0, expired_ = 0, checked_ = 0; ///< The last one is `done_` at the last checkpoint.
   uint64_t done_;                  ///< Lines or commands, from the first on, that need not be loaded again.
   uint64_t skip_max_ = UINT64_MAX; ///< A line or command before the first key that found no room.
 };

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "apps/dump/input_format.hpp"
-#include "apps/dump/temporary_file.hpp"
+#include "apps/transfer/temporary_file.hpp"
 
 #include <string>
 

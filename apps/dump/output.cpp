@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -131,10 +132,8 @@ bool dump_output::cut_to(uint64_t size) {
 }
 
 bool dump_output::break_off() {
-  if (!regular_) {
-    pollfd out{fd_, POLLOUT, 0};
-    return error_.empty() && end_page() && ::poll(&out, 1, 0) >= 0 && (out.revents & (POLLERR | POLLHUP)) == 0;
-  }
+  if (!regular_)
+    return error_.empty() && end_page() && check_reader();
   buffer_.clear();
   bytes_ = kept_bytes_;
   if (has_old_bytes_)
@@ -150,15 +149,32 @@ bool dump_output::rewind_to(uint64_t bytes) {
   return end_page();
 }
 
+uint64_t dump_output::taken_bytes() const {
+  struct stat found {};
+  int waiting = 0;
+  auto is_pipe = ::fstat(fd_, &found) == 0 && S_ISFIFO(found.st_mode) && ::ioctl(fd_, FIONREAD, &waiting) == 0;
+  return kept_bytes_ - std::min<uint64_t>(kept_bytes_, is_pipe ? static_cast<uint64_t>(waiting) : 0);
+}
+
+bool dump_output::check_reader() {
+  if (pollfd out{fd_, POLLOUT, 0}; error_.empty() && ::poll(&out, 1, 0) > 0 && (out.revents & (POLLERR | POLLHUP)) != 0)
+    error_ = "the reader of " + name_ + " has ended";
+  return error_.empty();
+}
+
+bool dump_output::sync() {
+  has_failed_sync_ = has_failed_sync_ || (regular_ && ::fsync(fd_) != 0);
+  return !has_failed_sync_ || fail("write to");
+}
+
 bool dump_output::finish() {
   holds_newline_ = false;
   if (!error_.empty() || !end_page())
     return false;
   if (!ours_)
     return true;
-  has_failed_sync_ = regular_ && ::fsync(fd_) != 0;
-  if (has_failed_sync_)
-    return fail("write to");
+  if (!sync())
+    return false;
   ours_ = false;
   has_failed_sync_ = ::close(fd_) != 0;
   return !has_failed_sync_ || fail("close");

@@ -38,6 +38,12 @@ public:
   void give_up(const std::string& why) { error_ = why; }
   /// Calls this at least once a second while a pipe takes its time.
   void while_blocked(std::function<void()> call) { while_blocked_ = std::move(call); }
+  /// The bytes that the reader of a pipe has taken out of it. For any other output, those of whole pages.
+  uint64_t taken_bytes() const;
+  /// Fails if the reader of a pipe has ended.
+  bool check_reader();
+  /// Makes the whole pages of a file durable.
+  bool sync();
   /// On disk.
   bool finish();
 

@@ -4,8 +4,8 @@
 
 #include "apps/dump/output.hpp"
 #include "apps/dump/record.hpp"
-#include "apps/dump/temporary_file.hpp"
 #include "apps/transfer/pipeline.hpp"
+#include "apps/transfer/temporary_file.hpp"
 #include "commands/rdb/writer.hpp"
 
 #include <map>

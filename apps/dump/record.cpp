@@ -80,9 +80,18 @@ std::string get_siblings(const json& list, std::vector<stored_value>& values) {
 std::string read(const json& line, record& x) {
   auto siblings = line.find("siblings");
   auto is_collection = line.contains("commands");
+  if (line.contains("complete_until")) {
+    x.what = record::kind::checkpoint;
+    return unknown_field(line, {"complete_until"});
+  }
+  for (auto [name, what] : {std::pair{"gone", record::kind::gone}, {"flush", record::kind::flush}})
+    if (auto flag = line.find(name); flag != line.end() && *flag == true)
+      x.what = what;
   auto wrong =
-      is_collection ? unknown_field(line, {"bucket", "key", "key_base64", "type", "part", "more", "cancelled",
-                                           "expires_at", "commands"})
+      x.what == record::kind::flush  ? unknown_field(line, {"bucket", "flush"})
+      : x.what == record::kind::gone ? unknown_field(line, {"bucket", "key", "key_base64", "gone"})
+      : is_collection ? unknown_field(line, {"bucket", "key", "key_base64", "type", "part", "more", "cancelled",
+                                             "expires_at", "commands"})
       : siblings == line.end()
           ? unknown_field(line, {"bucket", "key", "key_base64", "value", "value_base64", "ttl_ms", "expires_at"})
           : unknown_field(line, {"bucket", "key", "key_base64", "siblings"});
@@ -93,10 +102,14 @@ std::string read(const json& line, record& x) {
       return "bucket is no name or db";
     x.bucket = bucket->is_string() ? bucket->get<std::string>() : std::to_string(bucket->get<uint64_t>());
   }
+  if (x.what == record::kind::flush)
+    return "";
   auto key = get_bytes(line, "key");
   if (!key || key->empty())
     return "no key, two of them, or one that is not text or base64";
   x.key = std::move(*key);
+  if (x.what == record::kind::gone)
+    return "";
   if (is_collection) {
     auto part = part_in(line);
     if (!part)
@@ -136,8 +149,13 @@ std::string to_json(const record& x) {
   ordered_json line;
   if (!x.bucket.empty())
     line["bucket"] = x.bucket;
-  put_bytes(line, "key", x.key);
-  if (x.part)
+  if (!x.key.empty())
+    put_bytes(line, "key", x.key);
+  if (x.what == record::kind::checkpoint)
+    line["complete_until"] = x.complete_ms;
+  else if (x.what != record::kind::state)
+    line[x.what == record::kind::gone ? "gone" : "flush"] = true;
+  else if (x.part)
     put_part(line, *x.part);
   else if (x.values.size() == 1)
     put_value(line, x.values.front());

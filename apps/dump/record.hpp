@@ -3,6 +3,9 @@
 //   {"bucket": "carts", "key": "a", "value": "milk", "expires_at": 1797829200000}
 //   {"bucket": "carts", "key_base64": "/w==", "siblings": [{"value": "milk"}, {"value_base64": "/g=="}]}
 //   {"bucket": "shop", "key": "b", "type": "set", "commands": [["sadd", "milk", "tea"]]}
+//   {"bucket": "shop", "key": "b", "gone": true}
+//   {"bucket": "shop", "flush": true}
+//   {"complete_until": 1797829200000}
 //
 // or as the commands of Redis that write it. A large collection takes several records (collection_part.hpp).
 #pragma once
@@ -26,10 +29,15 @@ struct stored_value {
 };
 
 struct record {
+  /// Only `crema dump --follow` writes other kinds than `state`. They have no values.
+  enum class kind : uint8_t { state, gone, flush, checkpoint };
+
   std::string bucket; ///< Empty: not said.
   std::string key;
   std::vector<stored_value> values; ///< Newest first; at least one, unless the key holds a collection.
   std::optional<collection_part> part{};
+  kind what = kind::state;
+  uint64_t complete_ms = 0; ///< checkpoint: all writes that were acknowledged before this time have been written.
 };
 
 /// Moves the values out of [version, [value ...], [expiry ...]], the reply to KV.VERSION VALUES.

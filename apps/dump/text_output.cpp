@@ -33,8 +33,12 @@ void text_output::select(uint64_t db) {
 
 void text_output::write(record&& x) {
   constexpr uint64_t guarded_bytes_max = 1 << 20; // Redis holds a transaction in memory.
-  auto text = is_json_ ? line_of(x) : begin_guard();
-  if (!is_json_ && x.part)
+  auto text = is_json_ ? line_of(x) : x.what == record::kind::checkpoint ? "" : begin_guard();
+  if (!is_json_ && x.what != record::kind::state)
+    append_command(text, x.what == record::kind::gone
+                             ? command_words{"DEL", x.key}
+                             : command_words{x.what == record::kind::flush ? "FLUSHDB" : "PING"});
+  else if (!is_json_ && x.part)
     append_part(text, x.key, std::move(*x.part));
   else if (!is_json_)
     append_command(text, set_command(x, x.values.front()));

@@ -139,6 +139,11 @@ config::cluster_config cluster_of(const run_options& o) {
     } else if (b.id == flushed_bucket) {
       b.in_one_partition = b.durability == durability::interval || !dice.one_in(3);
     }
+  if (random_stream feeds{o.seed * 53}; !mixes_versions(o) && !mixes_late_versions(o) && !feeds.one_in(4))
+    for (auto& b : cluster.buckets) {
+      b.keep_changes_s = static_cast<uint32_t>(feeds.one_in(4) ? feeds.between(1, 3) : feeds.between(4, 30));
+      b.keep_changes_bytes = feeds.one_in(6) ? feeds.between(500, 20'000) : 0;
+    }
   if (o.sites && o.buckets.empty())
     keep_two(cluster.buckets, dice);
   if (o.sites)

@@ -123,7 +123,10 @@ bool settling::verdict_on_memory() {
 }
 
 bool settling::nothing_left() {
-  return eventually(converge_time + clean_time, [this](const evidence& e, const model&, findings& out) {
+  seconds kept{};
+  for (const auto& b : world_.newest_ring().buckets)
+    kept = std::max(kept, seconds{b.keep_changes_s * 3 / 2}); // Clocks drift, and logs are trimmed in parts.
+  return eventually(converge_time + clean_time + kept, [this](const evidence& e, const model&, findings& out) {
     for (auto n : world_.members())
       check_remains(e, n, *world_.store(n), earliest_wall_ms(), out);
   });

@@ -22,6 +22,7 @@
 #include "apps/simulation/sites/site_drills.hpp"
 #include "apps/simulation/workloads/collection_load.hpp"
 #include "apps/simulation/workloads/crdt_clients.hpp"
+#include "apps/simulation/workloads/feed_consumers.hpp"
 #include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
@@ -74,6 +75,7 @@ public:
     crdt_clients_.start();
     strong_clients_.start();
     listings_.start();
+    consumers_.start();
     locks_.start();
     rounds_.start();
     pipelines_.start();
@@ -137,7 +139,7 @@ public:
     if (!transactions_.read_everything() || !world_.await_answers() ||
         !checks_.check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
       return;
-    if (!collections_.pages_settle())
+    if (!collections_.pages_settle() || !consumers_.compare_copies())
       return;
     if (world_.cluster().slots_by_owner && !options_.sites)
       check_primaries_stay_spread(world_, members().front());
@@ -390,6 +392,7 @@ private:
   site_clients site_clients_{world_, history_, random_stream{options_.seed * 13}, client_options()};
   round_clients rounds_{world_, random_stream{options_.seed * 29}};
   pipeline_clients pipelines_{world_, random_stream{options_.seed * 47}};
+  feed_consumers consumers_{world_, faults_.log(), random_stream{options_.seed * 59}};
   time_watch times_{world_};
   run_checks checks_{world_, history_, faults_};
   settling settling_{world_, faults_, checks_};

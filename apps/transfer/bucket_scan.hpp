@@ -49,6 +49,11 @@ public:
   result<void> read(const std::vector<request>& requests, const reply_fn& answered);
   result<std::vector<resp_reply>> read(const std::string& key, std::vector<command_words> commands);
 
+  /// Lets read() take a key that the change feed has named, from an owner that has its state.
+  void read_from(const std::string& key, const std::string& owner) {
+    sources_[partition_of(key)] = {"KV.READFROM", owner};
+  }
+
   const bucket_facts& bucket() const { return bucket_; }
   coverage covered() const;
   /// The partitions of which keys may be missing, each with the cause. A bucket in one partition has only number 0.

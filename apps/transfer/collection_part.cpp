@@ -13,14 +13,6 @@ namespace crema::cli {
 
 namespace {
 
-nlohmann::ordered_json json_of_word(const std::string& word) {
-  nlohmann::ordered_json object;
-  gateway::http::put_bytes(object, "text", word);
-  if (auto text = object.find("text"); text != object.end())
-    return std::move(*text);
-  return {{"base64", std::move(object["text_base64"])}};
-}
-
 result<command_words> command_in(const nlohmann::json& list) {
   if (!list.is_array() || list.empty())
     return fail("a command is not a list of words");
@@ -109,7 +101,7 @@ void put_part(nlohmann::ordered_json& line, const collection_part& x) {
   for (const auto& command : x.commands) {
     auto& words = commands.emplace_back();
     for (const auto& word : command)
-      words.push_back(json_of_word(word));
+      words.push_back(gateway::http::json_of_word(word));
   }
 }
 

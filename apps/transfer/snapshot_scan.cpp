@@ -39,6 +39,16 @@ result<void> snapshot_scan::open() {
   return {};
 }
 
+result<std::vector<open_snapshot>> snapshot_scan::open_all() {
+  CREMA_CHECK(open());
+  for (auto& x : left_)
+    if (x.id.empty()) {
+      CREMA_TRY(auto opened, ask_for_snapshot(nodes_, x.partition, {"OPEN"}));
+      x.id = std::move(opened.text);
+    }
+  return std::vector<open_snapshot>{left_.begin(), left_.end()};
+}
+
 /// A cluster with an older member has no cuts, but no transactions across partitions either.
 result<void> snapshot_scan::open_cut() {
   auto ids = ask_for_snapshot(nodes_, "0", {"CUT"});

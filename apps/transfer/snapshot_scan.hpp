@@ -33,6 +33,8 @@ public:
   snapshot_scan(pipeline& nodes, const bucket_facts& bucket, const std::set<uint32_t>& skipped);
 
   result<void> open();
+  /// The same, and opens the partitions that a scan would open in their turn. This is for a caller that does not scan.
+  result<std::vector<open_snapshot>> open_all();
   bool has_more() const { return !left_.empty() && (after_ || left_.size() > 1); }
 
   struct listed_key {

@@ -22,19 +22,29 @@ install_compressed(docs/reference/crema.1 ${CMAKE_INSTALL_MANDIR}/man1 crema.1)
 install_compressed(CHANGELOG.md ${CMAKE_INSTALL_DOCDIR} changelog)
 
 # A unit names the binary by its whole path, and `--prefix` may change that at the last moment.
+# A further argument has the unit's last lines.
 function(install_unit unit template description arguments)
   install(CODE "
     set(bindir \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}\")
     set(unit ${unit})
     set(description [[${description}]])
     set(arguments [[${arguments}]])
+    set(rest [[${ARGN}]])
     configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/${template}\" \"${CMAKE_CURRENT_BINARY_DIR}/${unit}.service\" @ONLY)")
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${unit}.service DESTINATION lib/systemd/system)
 endfunction()
 install_unit(crema crema.service.in "crema, a distributed key-value store"
   "node --config /etc/crema/crema.json $CREMA_OPTIONS")
 install_unit(crema-serve crema.service.in "crema, with the port and the dbs of Redis" "serve --dir /var/lib/crema/serve")
-install_unit(crema-backup crema-backup.service.in "" "")
+install_unit(crema-backup crema-backup.service.in "Backup of the crema cluster" "$CREMA_BACKUP_OPTIONS" "Type=oneshot
+# A run that hangs must end before the next one is due, which then continues it.
+TimeoutStartSec=23h")
+install_unit(crema-backup-follow crema-backup.service.in "Continuous backup of the crema cluster"
+  "--follow $CREMA_FOLLOW_OPTIONS" "Restart=on-failure
+RestartSec=10
+
+[Install]
+WantedBy=multi-user.target")
 install(FILES crema-backup.timer DESTINATION lib/systemd/system)
 
 # Only in packages: dpkg keeps what was changed in /etc, `cmake --install` would overwrite it.

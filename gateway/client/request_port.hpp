@@ -80,10 +80,11 @@ struct blocking_request {
 };
 
 /// A key_query is answered by reply_of() the page, script_news when the other nodes know it, and a peer_request with
-/// the count and the lines of its client_findings.
-using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
-                                  key_query, keyspace_request, password_check, user_update, roll_call, script_news,
-                                  delay_request, blocking_request, peer_request, long_read, stepped_work>;
+/// the count and the lines of its client_findings. A feed_query is answered by reply_of() its result.
+using node_request =
+    std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request, key_query,
+                 keyspace_request, password_check, user_update, roll_call, script_news, delay_request, blocking_request,
+                 peer_request, long_read, stepped_work, protocol::feed_query>;
 
 class request_port {
 public:

@@ -1,13 +1,12 @@
 #include "gateway/dispatch/kv_commands.hpp"
 
-#include "commands/collections/plain_collection.hpp"
-#include "commands/collections/sorted_set.hpp"
-#include "commands/numbers.hpp"
+#include "gateway/dispatch/changes_command.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/quorum_route.hpp"
 #include "gateway/dispatch/range_command.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "protocol/changes/change.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/data/context.hpp"
 #include "protocol/ring/slot.hpp"
@@ -146,25 +145,18 @@ result<void> run_kv_del(call& c) {
 
 /// Writes a collection of a crdt bucket as KV.SNAPSHOT FETCH would: [version, type, [expiry], [0, [command]]].
 void write_whole_collection(writer& out, const key_result& found) {
-  const auto& type = found.holds->type;
-  auto members = commands::plain_collection::decode(found.values.front().value).members;
-  auto is_hash = type == "hash", has_scores = type == "zset";
+  const auto& stored = found.values.front();
+  auto words = protocol::command_for_members(static_cast<commands::value_type>(stored.type), stored.value);
   out.array(4);
   out.bulk(found.version);
-  out.simple(type);
+  out.simple(found.holds->type);
   write_expiries(out, found.values, 0);
   out.array(2);
   out.integer(0);
   out.array(1);
-  out.array(1 + members.size() * (is_hash || has_scores ? 2 : 1));
-  out.bulk(is_hash ? "hset" : has_scores ? "zadd" : "sadd");
-  for (const auto& x : members) {
-    if (has_scores)
-      out.bulk(commands::double_text(commands::sorted_set::score_in(x.value)));
-    out.bulk(x.name);
-    if (is_hash)
-      out.bulk(x.value);
-  }
+  out.array(words.size());
+  for (const auto& word : words)
+    out.bulk(word);
 }
 
 result<void> run_kv_version(call& c) {
@@ -324,6 +316,8 @@ void add_kv_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("kv", "keyspace", {
+    {"kv.changes", -2, readonly | barrier | blocking, {}, run_kv_changes, "0.6.0",
+     "Read the change feed of the bucket: cursor|0|$ [MATCH p] [COUNT n] [BLOCK ms] [REACHABLE]"},
     {"kv.del", -2, write | quorum_only | explainable, key(1, modify), run_kv_del, "0.1.0",
      "Delete a key [CONTEXT c] [W n] [PW n] [R n] [PR n]"},
     {"kv.explain", -2, readonly | explains | has_secrets, key(1, read_value), run_kv_explain, "0.1.0",
@@ -341,7 +335,7 @@ void add_kv_commands(command_table& table) {
      "Iterate over the keys of all owners, and name who was read [MATCH p] [COUNT n] [GROUP g] [REACHABLE]"},
     {"kv.snapshot", -3, readonly | strong_only | barrier | reads_any_key, {}, run_kv_snapshot, "0.3.0",
      "Read a snapshot of a partition: partition OPEN | CUT | LIST id after count | READ id key ... | FETCH id key ... | "
-     "EXPORT id key cursor | CLOSE id"},
+     "EXPORT id key cursor | NAMES id cursor | CHANGED id place | RECORDS id name ... | CLOSE id"},
     {"kv.version", -2, readonly, key(1, read_value), run_kv_version, "0.2.0",
      "Get a version string that changes on every write [VALUES]"},
   });

@@ -34,6 +34,10 @@ bool is_utf8(std::string_view text) {
 
 } // namespace
 
+nlohmann::ordered_json json_of_word(const std::string& word) {
+  return is_utf8(word) ? nlohmann::ordered_json(word) : nlohmann::ordered_json{{"base64", to_base64(word)}};
+}
+
 std::optional<std::string> from_base64(const std::string& text) {
   auto padding = static_cast<size_t>(
       std::count(text.end() - std::min<std::ptrdiff_t>(2, std::distance(text.begin(), text.end())), text.end(), '='));

@@ -13,6 +13,8 @@ namespace crema::gateway::http {
 void put_bytes(nlohmann::ordered_json& object, const std::string& name, std::string_view bytes);
 /// @returns nothing if there is neither, or both, or if it is malformed.
 std::optional<std::string> get_bytes(const nlohmann::json& object, const std::string& name);
+/// A word of a command: text, or {"base64": "..."}.
+nlohmann::ordered_json json_of_word(const std::string& word);
 
 std::string to_base64(std::string_view bytes);
 std::optional<std::string> from_base64(const std::string& text);

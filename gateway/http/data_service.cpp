@@ -129,6 +129,8 @@ void data_service::tell_buckets(const exchange_ptr& to, const acl::user& who) co
         row.update({{"pr", b.pr}, {"pw", b.pw}});
       row["conflict"] = protocol::word_of(b.conflict);
     }
+    if (b.keeps_changes())
+      row["keep_changes_s"] = b.keep_changes_s;
     all.push_back(std::move(row));
   }
   to->answer(make_response(to->asked(), status::ok, "application/json", to_text({{"buckets", std::move(all)}})));

@@ -29,6 +29,8 @@ public:
   void list_keys(const exchange_ptr& to, const acl::user_ptr& who);
   /// GET /buckets/{bucket}/range
   void read_range(const exchange_ptr& to, const acl::user_ptr& who);
+  /// GET /buckets/{bucket}/changes
+  void read_changes(const exchange_ptr& to, const acl::user_ptr& who);
 
 private:
   /// What the client has seen in causal buckets, by the header that it sends.
@@ -53,6 +55,7 @@ private:
   struct single;
   struct many; // many_keys.cpp
   struct listing;
+  struct changes;
 
   resp::environment& env_;
   node_calls& node_;

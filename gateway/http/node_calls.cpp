@@ -1,8 +1,10 @@
 #include "gateway/http/node_calls.hpp"
 
+#include "gateway/context/change_poll.hpp"
 #include "gateway/context/key_scan.hpp"
 
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <mutex>
 #include <utility>
@@ -85,6 +87,18 @@ void node_calls::list(key_query query, on_reply then) {
   backend_.list_keys(std::move(query), [to = wait_for(1, std::move(then))](key_page page) {
     to->deliver({resp::reply_of(std::move(page))});
   });
+}
+
+void node_calls::read_changes(protocol::feed_query query, on_reply then) {
+  backend_.read_changes(std::move(query), [to = wait_for(1, std::move(then))](protocol::feed_result found) {
+    to->deliver({resp::reply_of(std::move(found))});
+  });
+}
+
+void node_calls::after(std::chrono::milliseconds pause, std::function<void()> then) {
+  auto timer = std::make_shared<boost::asio::steady_timer>(loop_, pause);
+  auto to = wait_for(1, [then = std::move(then)](size_t, client_reply&&) { then(); });
+  timer->async_wait([timer, to](const auto& /*cancelled*/) { to->deliver({client_reply{}}); });
 }
 
 std::function<void(std::string)> node_calls::text_for(on_reply then) {

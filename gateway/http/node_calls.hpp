@@ -30,6 +30,9 @@ public:
   void submit(exchange_ptr client, std::vector<client_request> requests, on_reply then);
   /// `then` gets the page as resp::reply_of() makes it.
   void list(key_query query, on_reply then);
+  /// `then` gets the result as resp::reply_of() makes it.
+  void read_changes(protocol::feed_query query, on_reply then);
+  void after(std::chrono::milliseconds pause, std::function<void()> then);
   /// `then` gets the JSON text as the only value.
   void status(on_reply then);
   /// The same, with what KV.TOPOLOGY SHOW tells.

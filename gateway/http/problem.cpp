@@ -40,6 +40,7 @@ const std::vector<problem_kind>& all_problems() {
       {"wrong_type", status::unsupported_media_type, "send Content-Type: application/json"},
       {"wrong_expectation", status::expectation_failed, "only Expect: 100-continue is known"},
       {"session_lost", status::conflict, "begin a new session: leave the header out"},
+      {"cursor_too_old", status::gone, "empty the copy, and begin again with cursor=0"},
       {"no_quorum", status::service_unavailable,
        "ask again when more nodes are up ('crema ctl status' lists them); in an eventual or causal bucket, also with "
        "lower quorums: the parameters r and pr, and w and pw for a write"},

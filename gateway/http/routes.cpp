@@ -33,6 +33,7 @@ const std::vector<route>& all_routes() {
       {page::openapi, "/openapi.json", "GET, HEAD", 0, false, false, true},
       {page::buckets, "/buckets", "GET, HEAD", 0, true, true},
       {page::range, "/buckets/{bucket}/range", "GET, HEAD", 0, true, true},
+      {page::changes, "/buckets/{bucket}/changes", "GET, HEAD", 0, true, true},
       {page::keys, "/buckets/{bucket}/keys", "GET, HEAD, POST", many_keys_bytes_max, true, true},
       {page::key, "/buckets/{bucket}/keys/{key}", "GET, HEAD, PUT, POST, DELETE", value_bytes_max, true, true},
   };
@@ -43,8 +44,8 @@ const route* find_route(const target& where) {
   const auto& parts = where.parts;
   if (parts.size() >= 3 && parts[0] == "buckets" && parts[2] == "keys")
     return named(parts.size() == 3 || (parts.size() == 4 && parts[3].empty()) ? page::keys : page::key);
-  if (parts.size() == 3 && parts[0] == "buckets" && parts[2] == "range")
-    return named(page::range);
+  if (parts.size() == 3 && parts[0] == "buckets" && (parts[2] == "range" || parts[2] == "changes"))
+    return named(parts[2] == "range" ? page::range : page::changes);
   for (const auto& r : all_routes())
     if (r.path == where.path)
       return &r;

@@ -24,6 +24,7 @@ enum class page : uint8_t {
   openapi,
   buckets,
   range,
+  changes,
   keys,
   key
 };

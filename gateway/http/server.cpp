@@ -113,6 +113,8 @@ struct server::implementation {
       return data.tell_buckets(to, *who);
     case page::range:
       return data.read_range(to, who);
+    case page::changes:
+      return data.read_changes(to, who);
     case page::keys:
       return asked.method() == beast_http::verb::post ? data.many_keys(to, who) : data.list_keys(to, who);
     case page::key:

@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "gateway/admin/shared.hpp"
+#include "gateway/context/change_poll.hpp"
 #include "gateway/context/event_log.hpp"
 #include "gateway/context/key_scan.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -124,6 +125,10 @@ struct node_visitor {
       env.census->refresh(*sampled, env.opts().partitions, {env.steady_us(), env.cluster_ms()},
                           [this](const key_query& query, auto then) { backend.list_keys(query, std::move(then)); });
     backend.list_keys(std::move(x), [answer = answer](key_page page) { answer(reply_of(std::move(page))); });
+  }
+
+  void operator()(protocol::feed_query& x) const {
+    backend.read_changes(std::move(x), [answer = answer](auto found) { answer(reply_of(std::move(found))); });
   }
 
   void operator()(script_news& x) const {

@@ -6,7 +6,7 @@ namespace crema::protocol {
 
 namespace {
 constexpr uint8_t version_with_losses = 6, record_version = 5, version_with_epoch = 4, version_without_since = 2;
-constexpr uint8_t in_second_place = 1, copying = 2, former = 4, after_crash = 8;
+constexpr uint8_t in_second_place = 1, copying = 2, former = 4, after_crash = 8, with_closed_dots = 16;
 constexpr uint8_t lost_log = 1, lost_due_entries = 2;
 
 void write_losses(byte_writer& out, const vnode_losses& x) {
@@ -37,7 +37,7 @@ std::string encode(const vnode_record& x) {
   out.u8(static_cast<uint8_t>(x.role));
   out.u8(static_cast<uint8_t>(x.state));
   out.u8((x.in_second_place ? in_second_place : 0) | (x.copying ? copying : 0) | (x.former ? former : 0) |
-         (x.after_crash ? after_crash : 0));
+         (x.after_crash ? after_crash : 0) | (x.closed.empty() ? 0 : with_closed_dots));
   out.u64(x.self);
   out.varint(x.counter);
   x.trimmed.encode(out);
@@ -51,6 +51,8 @@ std::string encode(const vnode_record& x) {
     write_losses(out, x.losses);
     x.forgotten.encode(out);
   }
+  if (!x.closed.empty())
+    x.closed.encode(out);
   return bytes;
 }
 
@@ -73,9 +75,11 @@ std::optional<vnode_record> decode_vnode_record(std::string_view bytes) {
   if (version == version_with_losses)
     x.losses = read_losses(in);
   auto forgotten = version == version_with_losses ? dot_clock::decode(in) : dot_clock{};
-  if (!in.finished() || !trimmed || !forgotten || version > version_with_losses || version < version_without_since ||
-      role > static_cast<uint8_t>(vnode_role::none) || state > static_cast<uint8_t>(vnode_state::catching_up) ||
-      flags > (in_second_place | copying | former | after_crash))
+  auto closed = (flags & with_closed_dots) != 0 ? dot_clock::decode(in) : dot_clock{};
+  if (!in.finished() || !trimmed || !forgotten || !closed || version > version_with_losses ||
+      version < version_without_since || role > static_cast<uint8_t>(vnode_role::none) ||
+      state > static_cast<uint8_t>(vnode_state::catching_up) ||
+      flags > (in_second_place | copying | former | after_crash | with_closed_dots))
     return std::nullopt;
   x.role = static_cast<vnode_role>(role);
   x.state = static_cast<vnode_state>(state);
@@ -85,6 +89,7 @@ std::optional<vnode_record> decode_vnode_record(std::string_view bytes) {
   x.after_crash = (flags & after_crash) != 0;
   x.trimmed = std::move(*trimmed);
   x.forgotten = std::move(*forgotten);
+  x.closed = std::move(*closed);
   return x;
 }
 

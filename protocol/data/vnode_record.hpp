@@ -62,6 +62,7 @@ struct vnode_record {
   bool after_crash = false;
   vnode_losses losses{};
   dot_clock forgotten{}; ///< Writes of lost keys that another copy has to bring.
+  dot_clock closed{};    ///< Only with a change feed: the dots that stand for lost writes (vnode::close).
 
   /// The place in the store that holds the data of vnode `id`.
   vnode_id place_of(vnode_id id) const { return in_second_place ? other_place(id) : id; }
@@ -70,7 +71,8 @@ struct vnode_record {
     return a.role == b.role && a.state == b.state && a.self == b.self && a.counter == b.counter &&
            a.in_second_place == b.in_second_place && a.copying == b.copying && a.trimmed == b.trimmed &&
            a.since_ms == b.since_ms && a.former == b.former && a.epoch == b.epoch && a.copied == b.copied &&
-           a.remade == b.remade && a.after_crash == b.after_crash && a.losses == b.losses && a.forgotten == b.forgotten;
+           a.remade == b.remade && a.after_crash == b.after_crash && a.losses == b.losses &&
+           a.forgotten == b.forgotten && a.closed == b.closed;
   }
 };
 
@@ -79,7 +81,7 @@ struct vnode_record {
 /// epoch, and is written where the rest says nothing; version 3 ended with since_ms, version 2 with the clock.
 /// Version 6 is written only during a repair, which an older release must not overlook. It goes on: u8 1: log entries,
 /// 2: due entries | u64 replica, varint counter at which the log resumes | key_ranges records | remnants | clock
-/// forgotten.
+/// forgotten. With the flag 16, the clock `closed` follows in any version.
 std::string encode(const vnode_record& x);
 /// @returns nothing if the bytes are malformed or of another version.
 std::optional<vnode_record> decode_vnode_record(std::string_view bytes);

@@ -103,6 +103,9 @@ struct bucket {
   zone_rules zones{};
   std::string primary_zone{}; ///< Strong: the zone of the primaries, where possible. Empty: that of the clients.
   uint32_t pr = 0, pw = 0;    ///< Leaderless: how many of the r or w answers must come from owners, not fallbacks.
+  /// The logs keep the names of changed keys for so long, for the change feed. 0: there is no feed.
+  uint32_t keep_changes_s = 0;
+  uint64_t keep_changes_bytes = 0; ///< The limit for one copy of those logs. 0: the usual one.
 
   bucket_stage stage = bucket_stage::serving;
   /// The bucket in one partition that this one replaces. Requests and push-backs may still name it.
@@ -112,10 +115,18 @@ struct bucket {
 
   /// The number of partitions over which the slots are divided.
   uint32_t partition_count(uint32_t ring_partitions) const { return shards != 0 ? shards : ring_partitions; }
+  uint32_t partitions_in_use(uint32_t ring_partitions) const {
+    return in_one_partition ? 1 : partition_count(ring_partitions);
+  }
   bool is_sharded() const { return has_primaries() && !in_one_partition; }
   /// True if it has n_per_zone in either of the ring's tables.
   bool counts_per_zone() const { return zones.n_per_zone != 0 || beside().zones.n_per_zone != 0; }
   bool has_zone_settings() const { return counts_per_zone() || !primary_zone.empty(); }
+  bool keeps_changes() const { return keep_changes_s != 0; }
+  bool has_feed_settings() const { return keeps_changes() || keep_changes_bytes != 0; }
+  uint64_t kept_bytes() const {
+    return keep_changes_bytes != 0 ? std::min(keep_changes_bytes, uint64_t{1} << 50) : uint64_t{256} << 20;
+  }
   bool has_owner_quorums() const { return pr != 0 || pw != 0; }
   bool has_eviction_settings() const { return maxmemory != 0 || maxmemory_policy != eviction_policy::noeviction; }
   /// The number of owners without which a quorum of `all` answers, with `of_owners` as its pr or pw, is not met.
@@ -155,10 +166,12 @@ struct bucket {
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
                     a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy,
-                    a.ordered_pipelines, a.zones, a.primary_zone, a.stage, a.predecessor, a.shards, a.pr, a.pw) ==
+                    a.ordered_pipelines, a.zones, a.primary_zone, a.stage, a.predecessor, a.shards, a.pr, a.pw,
+                    a.keep_changes_s, a.keep_changes_bytes) ==
            std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
                     b.other, b.created, b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy,
-                    b.ordered_pipelines, b.zones, b.primary_zone, b.stage, b.predecessor, b.shards, b.pr, b.pw);
+                    b.ordered_pipelines, b.zones, b.primary_zone, b.stage, b.predecessor, b.shards, b.pr, b.pw,
+                    b.keep_changes_s, b.keep_changes_bytes);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };

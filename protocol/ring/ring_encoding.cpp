@@ -72,6 +72,8 @@ void buckets_layout(Io& io, Buckets& buckets, uint8_t format) {
     }
     if (format >= ring_format::owner_quorums)
       io(as_u8(b.pr), as_u8(b.pw));
+    if (format >= ring_format::changes)
+      io(b.keep_changes_s, b.keep_changes_bytes);
   });
 }
 

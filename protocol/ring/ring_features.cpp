@@ -35,6 +35,8 @@ constexpr ring_feature ring_features[] = {
      "sharding needs if a disk lacks room for its share"},
     {first_with_owner_quorums, ring_format::owner_quorums, in_a_bucket<&bucket::has_owner_quorums>, nullptr,
      "pr and pw need"},
+    {first_with_changes, ring_format::changes, in_a_bucket<&bucket::has_feed_settings>, nullptr,
+     "keep_changes_s needs"},
     {first_with_collections, ring_format::settings, [](const ring& x) { return !x.settings.empty(); }, nullptr,
      "functions and keyspace notifications need"},
     {first_with_modes, ring_format::users, [](const ring& x) { return !x.users.empty(); }, "users"},

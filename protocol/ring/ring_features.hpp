@@ -20,9 +20,10 @@ enum id : uint8_t {
   sites,
   sharding,
   kept,
-  owner_quorums
+  owner_quorums,
+  changes
 };
-constexpr id newest = owner_quorums;
+constexpr id newest = changes;
 } // namespace ring_format
 
 struct ring_feature {

@@ -33,7 +33,7 @@ std::string to_words(const bucket_settings& x) {
   number("min_in_sync", x.min_in_sync);
   add_rows(scope::evicting);
   add_rows(scope::sharded);
-  add_rows(scope::basic);
+  add_rows(scope::basic | scope::feed);
   return text;
 }
 

@@ -22,6 +22,8 @@ struct bucket_settings {
   std::optional<bool> local_r{}, local_w{};  ///< A given r or w turns it off.
   std::optional<std::string> primary_zone{}; ///< Empty: none.
   std::optional<uint32_t> pr{}, pw{};
+  std::optional<uint32_t> keep_changes_s{};
+  std::optional<uint64_t> keep_changes_bytes{};
 };
 
 /// Defaults: n = 3, or as many as there are nodes; r and w a majority of n, or 1 in a causal bucket; the lowest free

@@ -14,9 +14,10 @@ namespace scope {
 constexpr unsigned every = 1, leaderless = 2, strong = 4, sharded = 8;
 constexpr unsigned evicting = 16;      ///< Strong buckets. These settings are printed together.
 constexpr unsigned owner_quorums = 32; ///< Leaderless buckets.
+constexpr unsigned feed = 64;          ///< Every bucket.
 constexpr unsigned only_strong = strong | sharded | evicting;
 /// Optional settings are printed only if they differ from their defaults.
-constexpr unsigned basic = every | leaderless, optional = only_strong | owner_quorums, all = basic | optional;
+constexpr unsigned basic = every | leaderless, optional = only_strong | owner_quorums | feed, all = basic | optional;
 } // namespace scope
 
 template <class T>
@@ -55,6 +56,10 @@ void for_each_setting(unsigned scopes, Visit visit) {
                             [](uint64_t x) { return "maxmemory " + std::to_string(x); }});
   row(setting_row<eviction_policy>{"maxmemory_policy", scope::evicting, &bucket::maxmemory_policy,
                                    &given::maxmemory_policy, [](eviction_policy x) { return text{word_of(x)}; }});
+  row(setting_row<uint32_t>{"keep_changes_s", scope::feed, &bucket::keep_changes_s, &given::keep_changes_s,
+                            [](uint32_t x) { return "keep_changes_s " + std::to_string(x); }});
+  row(setting_row<uint64_t>{"keep_changes_bytes", scope::feed, &bucket::keep_changes_bytes, &given::keep_changes_bytes,
+                            [](uint64_t x) { return "keep_changes_bytes " + std::to_string(x); }});
 }
 
 /// Appends the names of the rows of these scopes to `names`.

@@ -60,6 +60,9 @@ public:
     answer(count, "");
   }
 
+  void read_changes(protocol::feed_query /*query*/, std::function<void(protocol::feed_result)> answer) override {
+    answer({failure{errc::no_quorum, "this backend has no logs"}});
+  }
   /// All of a bucket in partition 0, two keys a page.
   void list_keys(key_query query, std::function<void(key_page)> answer) override {
     std::lock_guard lock(mutex_);

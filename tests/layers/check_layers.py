@@ -61,8 +61,8 @@ MODE_FOLDER = re.compile(r"(?:protocol|actors)/modes/(\w+)/")
 MODE_NAMED = re.compile(r"\bbucket_mode::(?!bucket_mode\b)\w+")
 # What the ring, links, store and clients have to know of a mode: words, no decisions.
 MODE_WORDS = {f"protocol/modes/strong/{name}.hpp" for name in (
-    "blocking/awaited_notes", "blocking/blocked_clients", "leases", "log/log_message", "primary/internal_commands",
-    "primary/queued_commands", "records", "request", "roles", "script_digests", "transactions/hot_keys",
+    "blocking/awaited_notes", "blocking/blocked_clients", "leases", "log/log_message", "log/log_runs", "primary/internal_commands",
+    "primary/queued_commands", "primary/record_version", "records", "request", "roles", "script_digests", "transactions/hot_keys",
     "transactions/transaction_message")}
 MODE_WORDS |= {f"protocol/modes/causal/{name}.hpp" for name in ("listed_keys", "session")}
 BUILDS_ON = {"causal": "eventual"}

@@ -43,6 +43,7 @@ class Install(unittest.TestCase):
             "usr/lib/systemd/system/crema.service",
             "usr/lib/systemd/system/crema-serve.service",
             "usr/lib/systemd/system/crema-backup.service",
+            "usr/lib/systemd/system/crema-backup-follow.service",
             "usr/lib/systemd/system/crema-backup.timer",
             "usr/share/bash-completion/completions/crema",
             "usr/share/doc/crema/changelog.gz",
@@ -67,6 +68,12 @@ class Install(unittest.TestCase):
         self.assertIn("CREMA_BACKUP_TO=/var/lib/" + re.search(r"StateDirectory=(\S+)", unit)[1] + " ", unit)
         self.assertRegex((units / "crema-backup.timer").read_text(), r"(?s)\nOnCalendar=.*\nWantedBy=timers.target\n")
         self.assertIn("/etc/default/crema-backup\n", (ROOT / "cmake/package/conffiles").read_text())
+
+    def test_the_continuous_backup_can_be_enabled_and_restarts(self):
+        unit = (self.root / "usr/lib/systemd/system/crema-backup-follow.service").read_text()
+        self.assertIn("\nExecStart=/usr/bin/crema backup ${CREMA_BACKUP_TO} --follow $CREMA_FOLLOW_OPTIONS\n", unit)
+        self.assertRegex(unit, r"(?s)\nRestart=on-failure\n.*\[Install]\nWantedBy=multi-user.target\n")
+        self.assertNotIn("oneshot", unit)
 
     def test_the_packaged_configuration_is_accepted(self):
         said = output_of(self.binary, "config", "check", ROOT / "cmake/package/crema.json")

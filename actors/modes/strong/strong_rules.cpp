@@ -154,6 +154,8 @@ void strong_rules::on_ring() {
       const auto& bucket = *ring.find_bucket(id.bucket);
       if (bucket.stage != protocol::bucket_stage::serving) // It has no budget, but keeps the uses of its keys.
         x.partition->settings().budget = {0, 0, protocol::budget_of(bucket, ring.settings).policy};
+      auto kept_s = bucket.stage == protocol::bucket_stage::serving ? bucket.keep_changes_s : 0;
+      x.partition->keep_changes({std::chrono::seconds{kept_s}, bucket.kept_bytes()}, now); // Until limit_changes().
       if (x.primary() != nullptr &&
           roles.primary != env.self) // Else it would hand over again whenever the role returns.
         held_.origins[id.bucket].forget();
@@ -383,6 +385,12 @@ void strong_rules::compare(vnode_id id, const std::string& after, const std::fun
   };
   held_.note_event(*found->second);
   found->second->partition->compare(after, context_.env().own_time(), sender(*found->second), tell);
+}
+
+protocol::feed_mark strong_rules::mark_of(vnode_id id) {
+  auto* x = held_.find(id);
+  return x != nullptr && x->primary() != nullptr ? x->primary()->mark(context_.env().own_time())
+                                                 : protocol::feed_mark{protocol::feed_mark::kind::unreadable};
 }
 
 void strong_rules::add_sizes(protocol::size_report& report) const {

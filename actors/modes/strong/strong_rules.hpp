@@ -50,6 +50,7 @@ public:
   std::optional<protocol::sharding_step> take_sharding_step() override { return sharding_.take_step(); }
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
+  protocol::feed_mark mark_of(vnode_id id) override;
   void add_sizes(protocol::size_report& report) const override;
   bool has_paused() const override {
     return catch_ups_.is_due() || sharding_.has_work() || !chores_.empty() || requests_.has_ready();
@@ -66,6 +67,7 @@ private:
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
+  void limit_changes(lease_instant now);
   void find_partners();
   bool are_partners_well(lease_instant now) const;
   protocol::strong::log_leader::send_fn sender(const held_partition& x) const { return x.sender(context_); }
@@ -86,6 +88,7 @@ private:
   std::map<node_id, uint64_t> disks_;      // By the ring: their directory ids.
   std::set<node_id> partners_;             // The primaries of its partitions, and the backups of those that it leads.
   std::chrono::nanoseconds wall_offset_{}; // The cluster's time less the own time, at the last tick.
+  lease_instant changes_limited_{};
   uint64_t changes_ = 0, taken_over_ = 0, lease_waits_ = 0, damage_findings_ = 0;
   request_scheduler requests_{context_, held_}; // Last, because paused requests refer to all the rest.
 };

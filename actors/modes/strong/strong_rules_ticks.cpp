@@ -38,6 +38,24 @@ bool strong_rules::are_partners_well(lease_instant now) const {
   });
 }
 
+/// Backups trim when their primaries do, so only the logs of primaries count.
+void strong_rules::limit_changes(lease_instant now) {
+  if (now < changes_limited_ + std::chrono::milliseconds{500})
+    return;
+  changes_limited_ = now;
+  for (const auto& b : context_.ring().buckets) {
+    if (!b.keeps_changes() || !b.has_primaries())
+      continue;
+    protocol::change_budget budget{b, context_.ring().partitions()};
+    auto first = held_.all.lower_bound({b.id, 0}), end = held_.all.upper_bound({b.id, UINT16_MAX});
+    for (auto x = first; x != end; ++x)
+      if (x->second->primary() != nullptr)
+        budget.add(x->second->partition->copy().bytes());
+    for (auto x = first; x != end; ++x)
+      x->second->partition->keep_changes(budget.limits_for(x->second->partition->copy().bytes()), now);
+  }
+}
+
 protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   protocol::roles_by_vnode wanted;
   std::map<node_id, size_t> gained;
@@ -56,6 +74,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   if (held_.all.empty())
     return wanted;
   follow_settings();
+  limit_changes(now);
   sharding_.on_time();
   env.shared.write().budgets.on_tick(now.time_since_epoch());
   for (const auto& b : context_.ring().buckets)

@@ -49,6 +49,8 @@ public:
   /// A writer calls this before it removes a file of a finished backup. @returns false if a reader stays for more than
   /// a few seconds. The writer must then change nothing more.
   virtual result<bool> exclude_readers() = 0;
+  /// Ends exclude_readers(), for a writer that goes on.
+  virtual void admit_readers() = 0;
   /// True if lock() has found another run that writes.
   virtual bool has_other_writer() const = 0;
 

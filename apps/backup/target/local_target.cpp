@@ -132,6 +132,7 @@ result<void> local_target::lock(use what) {
   if (what == use::write && other_writer_)
     return fail(errc::busy, directory_ + " is in use by another backup, with the pid " +
                                 std::to_string(*other_writer_) + " (allowed: one at a time)");
+  is_announced_ = is_announced;
   if (!wait_for_flock(lock_.get(), what == use::write && !is_announced ? LOCK_EX : LOCK_SH, std::chrono::seconds{30}))
     return fail(errc::busy,
                 directory_ + " is in use by a run that removes old backups, or by an older release (allowed: when that "
@@ -140,6 +141,12 @@ result<void> local_target::lock(use what) {
 }
 
 result<bool> local_target::exclude_readers() { return wait_for_flock(lock_.get(), LOCK_EX, std::chrono::seconds{2}); }
+
+/// A writer that could not announce itself keeps others out only by its exclusive lock.
+void local_target::admit_readers() {
+  if (is_announced_)
+    wait_for_flock(lock_.get(), LOCK_SH, std::chrono::seconds{2});
+}
 
 result<std::vector<std::string>> local_target::list(const std::string& folder) {
   std::vector<std::string> names;

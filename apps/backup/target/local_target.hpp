@@ -17,6 +17,7 @@ public:
   std::string path_of(const std::string& name) const override;
   result<void> lock(use what) override;
   result<bool> exclude_readers() override;
+  void admit_readers() override;
   bool has_other_writer() const override { return other_writer_.has_value(); }
   result<std::vector<std::string>> list(const std::string& folder) override;
   result<std::optional<uint64_t>> size_of(const std::string& name) override;
@@ -30,6 +31,7 @@ private:
   std::string directory_;
   storage::descriptor lock_;
   std::optional<int64_t> other_writer_; ///< Its pid.
+  bool is_announced_ = false;           ///< Other writers see this one without its exclusive lock.
 };
 
 } // namespace crema::cli

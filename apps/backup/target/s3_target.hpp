@@ -13,6 +13,7 @@ public:
   std::string path_of(const std::string& name) const override { return client_.settings().url_of(name); }
   result<void> lock(use what) override;
   result<bool> exclude_readers() override;
+  void admit_readers() override { pruning_lock_.reset(); }
   bool has_other_writer() const override { return lock_->has_seen_writer(); }
   result<std::vector<std::string>> list(const std::string& folder) override;
   result<std::optional<uint64_t>> size_of(const std::string& name) override;

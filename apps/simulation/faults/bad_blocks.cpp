@@ -179,6 +179,7 @@ private:
 
   /// An older release cannot take keys from a damaged copy, nor give them to a damaged primary.
   void hit(size_t node) {
+    s_.log.has_damaged_blocks = true;
     if (s_.w.may_lack_newest_version())
       node = s_.fragile;
     if (!s_.w.running(node) || !s_.w.member(node) || s_.dead)

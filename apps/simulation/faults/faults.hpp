@@ -37,6 +37,7 @@ struct fault_log {
   uint64_t events = 0;            ///< Faults that struck.
   bool plan_named_losses = false; ///< The last plan said that partitions or acknowledged writes may be lost.
   bool has_short_scans = false;   ///< Scans of strong partitions have silently left records out.
+  bool has_damaged_blocks = false;
 
   /// How much of `from` .. `to` the node spent stopped.
   sim_time paused(size_t node, sim_time from, sim_time to) const;

@@ -77,7 +77,10 @@ void world::free_disk(size_t node) {
   storage::set_full(*impl_->nodes[node].disk, false);
 }
 
+bool world::has_had_low_disk() const { return impl_->has_had_low_disk; }
+
 void world::set_disk_level(size_t node, protocol::disk_level level) {
+  impl_->has_had_low_disk = impl_->has_had_low_disk || level >= protocol::disk_level::low;
   auto& all = impl_->nodes;
   if (all[node].disks->own() == level)
     return;

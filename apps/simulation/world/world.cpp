@@ -317,6 +317,17 @@ void world::list(size_t node, key_query what, std::function<void(key_page)> answ
   caf::anon_send(x.children.coordinators.front(), list_query{std::move(what), std::move(told)});
 }
 
+void world::read_changes(size_t node, protocol::feed_query what, std::function<void(protocol::feed_result)> answer) {
+  auto told = [this, node, life = life(node), answer = std::move(answer)](protocol::feed_result found) {
+    impl_->after({}, [this, node, life, answer, found = std::move(found)]() mutable {
+      if (impl_->nodes[node].life == life)
+        answer(std::move(found));
+    });
+  };
+  if (auto& x = impl_->nodes[node]; !x.stopping)
+    caf::anon_send(x.children.coordinators.front(), changes_query{std::move(what), std::move(told)});
+}
+
 protocol::new_node world::newcomer(size_t node) {
   auto& x = impl_->nodes[node];
   if (x.directory == 0)

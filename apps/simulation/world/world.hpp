@@ -206,6 +206,7 @@ public:
   void free_disk(size_t node);
   /// The node finds its disk at this level from now on, also after a restart.
   void set_disk_level(size_t node, protocol::disk_level level);
+  bool has_had_low_disk() const;
   /// Nothing: the disk of some node is not exhausted.
   std::optional<sim_time> all_exhausted_since() const;
   /// Ends all that is wrong with the node's disk, also what has not struck yet.
@@ -227,6 +228,8 @@ public:
   void order(size_t node, topology_order what, std::function<void(const std::string& json)> answer);
   /// A page of keys, from the node. Never answered if the node dies first.
   void list(size_t node, key_query what, std::function<void(key_page)> answer);
+  /// One call of the change feed. Never answered if the node dies first. @pre The node runs.
+  void read_changes(size_t node, protocol::feed_query what, std::function<void(protocol::feed_result)> answer);
   /// What `node`, which is no member and does not run, is to join as: an empty disk with a directory of its own.
   protocol::new_node newcomer(size_t node);
   /// The disk of one that is no member any more, or is dead for good, is destroyed with its backup. It is a spare now.

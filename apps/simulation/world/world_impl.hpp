@@ -129,6 +129,7 @@ struct world::impl final : network_host {
   uint64_t next_request = 1, commands = 0;
   std::map<std::pair<vnode_id, dot>, named_write> writes;
   std::set<std::pair<vnode_id, dot>> closed;
+  bool has_had_low_disk = false;
   std::optional<sim_time> all_exhausted_since;
   int64_t log_second = 0;
   std::map<std::string, size_t> logged; // How often each line has been in that second.

@@ -70,6 +70,14 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
   follow_sharding(now);
 }
 
+void partition::keep_changes(const change_limits& limits, lease_instant now) {
+  parts_.settings.changes = limits.is_on() ? limits : change_limits{};
+  parts_.copy.set_kept_for_feed(limits.is_on());
+  if (limits.is_on() && parts_.ends.is_due(now, limits.time) && parts_.ends.expired() != copy().last())
+    parts_.ends.note(now, copy().last());
+  parts_.ends.age(now, limits.time);
+}
+
 void partition::follow_sharding(lease_instant now) {
   if (!primary_)
     return;

@@ -30,6 +30,8 @@ public:
   void doubt() { parts_.copy.doubt(); }
   void take_losses(const vnode_losses& losses) { parts_.copy.take_losses(losses, parts_.step_records()); }
 
+  /// May be called at any time.
+  void keep_changes(const change_limits& limits, lease_instant now);
   void on_ring(const partition_place& place, lease_instant now);
   /// True if the primary outlives a ring with these roles. @pre leading()
   bool keeps_primary(const partition_roles& next) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "commands/collections/hash_meta.hpp"
+#include "commands/collections/head.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 
@@ -27,6 +28,14 @@ inline commands::value_type type_of(const lww_view& x) {
 
 inline commands::key_deadlines deadlines_of(const lww_view& x) {
   return commands::deadlines_of(type_of(x), x.value, x.expires_at);
+}
+
+/// True for a collection or string that cannot be read from this record alone, and for a damaged head.
+inline bool needs_pages(const lww_view& x) {
+  if (!x.head_type)
+    return false;
+  auto head = commands::collection_head::decode(x.value);
+  return !head || head->has_pages() || type_of(x) == commands::value_type::string;
 }
 
 inline commands::entry entry_of(const lww_view& x) {

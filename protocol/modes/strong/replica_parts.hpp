@@ -2,6 +2,7 @@
 // to the primary.
 #pragma once
 
+#include "protocol/changes/kept_changes.hpp"
 #include "protocol/modes/strong/eviction/shared_uses.hpp"
 #include "protocol/modes/strong/log/log_leader.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -61,6 +62,7 @@ struct partition_settings {
   uint64_t copy_bytes_per_s = uint64_t{32} << 20; ///< The rate of a sharding job's scan.
   bool is_salvaged = false;                       ///< An operator has given up the records that this replica lacks.
   partition_budget budget{};                      ///< May change between any two calls.
+  change_limits changes{};                        ///< Likewise.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::microseconds replies_kept{std::chrono::seconds{20}};
   /// Runs EVAL and FCALL.
@@ -171,8 +173,9 @@ struct replica_parts {
   partition_place place{};
   partition_tally tally{};
   shared_uses uses{};
-  position unasked_upto{}; ///< Nobody asks for the replies of the entries up to this one.
-  timestamp time = 0;      ///< The timestamp of the last request.
+  position unasked_upto{};   ///< Nobody asks for the replies of the entries up to this one.
+  log_ends<position> ends{}; ///< For the change feed.
+  timestamp time = 0;        ///< The timestamp of the last request.
   /// Counters for ids. They never start again, because a node can lead twice in one term.
   uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0, attempt_ids = 0, grant_ids = 0;
   uint64_t last_time_us = 0; ///< See keyspace_options.

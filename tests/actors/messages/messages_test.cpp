@@ -314,6 +314,8 @@ TEST_F(Messages, OfAVersionThatIsNotSpokenArriveWithItAndWithoutContent) {
   expect_only_the_version<relayed_batch>(system_);
   expect_only_the_version<relayed_publication>(system_);
   expect_only_the_version<scrub_request>(system_);
+  expect_only_the_version<feed_request>(system_);
+  expect_only_the_version<feed_reply>(system_);
   expect_only_the_version<scrub_found>(system_);
   expect_only_the_version<scrub_read>(system_);
   expect_only_the_version<scrub_states>(system_);

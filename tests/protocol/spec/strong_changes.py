@@ -1,4 +1,4 @@
-"""A model of a cursor that follows the changes of one strong partition. No command uses it yet. Usage: strong_changes.py [RUNS]
+"""A model of a cursor that follows the changes of one strong partition. Usage: strong_changes.py [RUNS]
 
 A primary appends writes and flushes, commits them, and trims its log. A failover rolls back entries that were not committed, and a forced
 epoch also some that were. A consumer lists the keys, follows the log, and keeps a copy. The log has names only, so it is given states.

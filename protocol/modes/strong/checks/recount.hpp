@@ -17,13 +17,6 @@ public:
   explicit recount(log_store& store, measure_fn measure = partition_counts::of_checked_record)
       : snapshot_(store.take_snapshot()), measure_(std::move(measure)) {}
 
-  /// Counts the store in one step.
-  static partition_counts whole(log_store& store) {
-    recount all{store};
-    all.step(SIZE_MAX);
-    return all.counts();
-  }
-
   /// Reads up to `records_max` further records. The last step releases the snapshot.
   void step(size_t records_max);
   bool is_done() const { return !snapshot_; }

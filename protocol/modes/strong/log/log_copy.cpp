@@ -23,19 +23,28 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
     trimmed_ = {in.varint(), in.varint()};
     until_ = {in.varint(), in.varint()};
     filled_to_ = in.bytes();
-    if (in.ok() && in.left() > 0)
+    is_kept_for_feed_ = in.ok() && in.left() > 0 && stage_ == stage::whole;
+    if (is_kept_for_feed_) {
+      bare_ = {in.varint(), in.varint()};
+      bare_bytes_ = in.varint();
+    } else if (in.ok() && in.left() > 0) {
       received_ = partition_counts{in.varint(), 0, in.varint()};
+    }
   }
   if (!in.finished() || !runs_.contains(trimmed_)) { // Nothing was saved, or nothing that can be read.
     stage_ = has_all && saved.empty() ? stage::whole : stage::empty;
     runs_ = {};
-    trimmed_ = {};
+    trimmed_ = bare_ = {};
+    bare_bytes_ = 0;
     save();
     return;
   }
   for (const auto& x : logged)
     if (position at{x.replica, x.last}; valid(dot{at.term, at.index}) && last() < at) // Since it was saved.
       runs_.extend(at);
+  if (auto bare_entries = entries_upto(bare_); bare_entries > 0) // Only the sum of their sizes is known.
+    sizes_.assign(bare_entries, static_cast<uint32_t>(bare_bytes_ / bare_entries));
+  bytes_ = bare_bytes_ = std::accumulate(sizes_.begin(), sizes_.end(), uint64_t{0});
   sizes_.resize(entries_upto(last()));
   removals_.reset(last());
   counts_ = counts_in_record(last_record());
@@ -123,10 +132,9 @@ void log_copy::restore(const key_ranges& points, const std::vector<key_state>& s
   save();
 }
 
-/// Empty if the log has no entries.
-std::string log_copy::last_record() const {
+std::string log_copy::record_at(position at) const {
   std::string found;
-  if (auto at = last(); trimmed_ < at)
+  if (trimmed_ < at)
     store_.scan_log({{at.term, at.index, at.index}}, [&found](position, std::string_view record) {
       found = record;
       return false;
@@ -148,6 +156,9 @@ void log_copy::save() {
     out.varint(received_->keys);
     out.varint(received_->bytes);
   }
+  if (is_kept_for_feed_ && stage_ == stage::whole)
+    for (auto number : {bare_.term, bare_.index, bare_bytes_})
+      out.varint(number);
   store_.save(state);
 }
 
@@ -278,8 +289,26 @@ uint64_t log_copy::bytes_between(position after, position upto) const {
   return after < upto ? std::accumulate(index_of(after), index_of(upto), uint64_t{0}) : 0;
 }
 
-void log_copy::load_log(const std::function<void(position, std::string_view)>& visit) {
-  scan_log(trimmed_, [&](position at, std::string_view record) {
+position log_copy::excess_over(uint64_t bytes_max) const {
+  uint64_t entries = 0;
+  for (auto left = bytes_; left > bytes_max; ++entries)
+    left -= sizes_[entries];
+  auto at = trimmed_;
+  runs_.visit(trimmed_, last(), [&](uint64_t term, uint64_t first, uint64_t last) {
+    auto taken = std::min(entries, last + 1 - first);
+    at = taken > 0 ? position{term, first + taken - 1} : at;
+    entries -= taken;
+  });
+  return at;
+}
+
+void log_copy::set_kept_for_feed(bool is_kept) {
+  if (std::exchange(is_kept_for_feed_, is_kept) && !is_kept)
+    save();
+}
+
+void log_copy::load_log(position after, const std::function<void(position, std::string_view)>& visit) {
+  scan_log(after, [&](position at, std::string_view record) {
     set_size(at, record.size());
     visit(at, record);
     return true;
@@ -287,6 +316,10 @@ void log_copy::load_log(const std::function<void(position, std::string_view)>& v
 }
 
 void log_copy::drop_replies(position upto, size_t bytes_max) {
+  constexpr size_t small_reply_bytes = 512;
+  auto is_to_go = [this](const given_reply& x) {
+    return !is_counts_note(x) && (!is_kept_for_feed_ || x.reply.size() > small_reply_bytes);
+  };
   if (upto <= bare() || !runs_.contains(upto))
     return;
   std::vector<log_message::logged> changed;
@@ -294,7 +327,7 @@ void log_copy::drop_replies(position upto, size_t bytes_max) {
   size_t bytes = 0;
   scan_log(bare(), [&](position at, std::string_view record) {
     auto x = decode_log_record(record);
-    auto has_replies = x && !x->replies.empty() && !is_counts_note(x->replies.front());
+    auto has_replies = x && any_of(x->replies, is_to_go);
     if (has_replies) {
       x->replies.erase(x->replies.begin(), std::find_if(x->replies.begin(), x->replies.end(), is_counts_note));
       changed.push_back({at, encode_record(*x)});
@@ -307,6 +340,8 @@ void log_copy::drop_replies(position upto, size_t bytes_max) {
     store_.log(x.at, x.record);
   bare_bytes_ += bytes_between(bare(), reached);
   bare_ = reached;
+  if (is_kept_for_feed_)
+    save();
 }
 
 void log_copy::trim(position upto) {

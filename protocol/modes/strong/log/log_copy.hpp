@@ -74,12 +74,16 @@ public:
   uint64_t entries_upto(position at) const;          ///< The number of those up to `at`.
   /// The size of the log. Entries that were there at the start of the process count once load_log() has read them.
   uint64_t bytes() const { return bytes_; }
-  /// Entries up to this one have no replies any more, and their size is bare_bytes().
+  /// Nobody asks for the replies of the entries up to this one. Their size is bare_bytes().
   position bare() const { return std::max(bare_, trimmed_); }
   uint64_t bare_bytes() const { return bare_bytes_; }
   uint64_t bytes_between(position after, position upto) const;
-  /// Visits the whole log.
-  void load_log(const std::function<void(position at, std::string_view record)>& visit);
+  /// The last entry that has to go for the log to have at most this size.
+  position excess_over(uint64_t bytes_max) const;
+  /// Visits the entries after `after`, and learns their sizes. @pre it is not trimmed there.
+  void load_log(position after, const std::function<void(position at, std::string_view record)>& visit);
+  /// Empty if the log lacks the entry.
+  std::string record_at(position at) const;
   /// Visits the log after `after`, until `visit` returns false. @pre it is not trimmed there.
   void scan_log(position after, const std::function<bool(position at, std::string_view record)>& visit) const;
 
@@ -121,6 +125,9 @@ public:
   void trim(position upto);
   /// Rewrites the entries up to this one without their replies. One call reads about `bytes_max`.
   void drop_replies(position upto, size_t bytes_max);
+  /// A log that is kept for the change feed keeps its small replies, so that an entry is written only once. It stores
+  /// bare(), so that a start need not read all of it. Older releases cannot read that.
+  void set_kept_for_feed(bool is_kept);
 
   // Only a backup calls the following functions.
   /// Compares this log with the primary's. @returns the `place` message, without its vnode.
@@ -141,7 +148,7 @@ private:
   };
   void put(const key_state& x);
   void purge(position at);
-  std::string last_record() const;
+  std::string last_record() const { return record_at(last()); }
   std::optional<std::vector<std::string>> keys_to_roll_back(position after) const;
   void log(position at, const std::string& record);
   bool has_gap(const log_message& states) const;
@@ -164,7 +171,7 @@ private:
   std::optional<partition_counts> counts_;
   std::optional<partition_counts> received_; // The keys and bytes in the store while the copy is not whole.
   std::optional<recount> first_count_;       // Until it ends, `received_` has only the changes since the start.
-  bool is_short_ = false, has_unwritten_page_ = false;
+  bool is_short_ = false, has_unwritten_page_ = false, is_kept_for_feed_ = false;
   bool has_flush_mark_ = false, has_page_filter_ = false;
   stage stage_ = stage::empty;
   bool doubted_ = false;

@@ -322,8 +322,8 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
   return next;
 }
 
-position log_leader::needed_after(lease_instant now) {
-  auto fits = copy_.bytes() <= limits_.catch_up_bytes_max;
+position log_leader::needed_after(lease_instant now, uint64_t feed_bytes) {
+  auto fits = copy_.bytes() <= limits_.catch_up_bytes_max + feed_bytes;
   const auto& size = copy_.counts();
   auto is_copy_cheaper = size && copy_.bare_bytes() > std::max<uint64_t>(size->bytes, limits_.page_bytes);
   auto is_worth_keeping = fits && copy_.entries() <= limits_.entries_max && !is_copy_cheaper;

@@ -100,8 +100,8 @@ public:
   std::optional<partition_roles> proposed_roles(node_id preferred, bool leaves, lease_instant now,
                                                 size_t keep = SIZE_MAX);
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
-  /// May read the store.
-  position needed_after(lease_instant now);
+  /// May read the store. @param feed_bytes so much of the log may be kept for the change feed anyway.
+  position needed_after(lease_instant now, uint64_t feed_bytes);
   /// Tells the backups how much of the log and of its replies is not needed. Otherwise they learn it with the next
   /// entry.
   void send_trim(const send_fn& send) const;

@@ -9,14 +9,18 @@ log_retention::log_retention(replica_parts& replica, log_leader& leader, open_en
   leader_.omit_replies_if([this](uint64_t client, uint64_t number) {
     return is_awaited(number) && is_settled(client, number, lease_instant::max());
   });
+  auto& copy = replica_.copy;
+  auto unasked =
+      std::max(copy.bare(), copy.runs().contains(replica_.unasked_upto) ? replica_.unasked_upto : position{});
   if (!planted(bug::replies_forgotten))
-    replica_.copy.load_log([&](position at, std::string_view record) {
-      if (auto x = decode_log_record(record))
-        for (auto& r : x->replies)
-          if (!is_counts_note(r))
-            replies_.add(std::move(r), at, now);
-      replies_.leave_to_log(at);
-    });
+    copy.load_log(replica_.settings.changes.is_on() ? unasked : copy.trimmed(),
+                  [&](position at, std::string_view record) {
+                    if (auto x = decode_log_record(record))
+                      for (auto& r : x->replies)
+                        if (!is_counts_note(r))
+                          replies_.add(std::move(r), at, now);
+                    replies_.leave_to_log(at);
+                  });
 }
 
 void log_retention::keep(given_reply x, lease_instant now) {
@@ -66,6 +70,15 @@ void log_retention::renew_replies(lease_instant now) {
   }
 }
 
+/// A low disk needs the space more than the feed.
+position log_retention::unfollowed() const {
+  const auto& settings = replica_.settings;
+  auto is_low = [&settings](node_id node) { return settings.disks->level_of(node) >= disk_level::low; };
+  if (!settings.changes.is_on() || (settings.disks != nullptr && any_of(replica_.place.roles.in_sync, is_low)))
+    return replica_.copy.last();
+  return std::max(replica_.ends.expired(), replica_.copy.excess_over(settings.changes.bytes));
+}
+
 void log_retention::on_time(bool serves, lease_instant now, const log_leader::send_fn& send) {
   auto committed = leader_.committed();
   replies_.leave_to_log(committed);
@@ -79,7 +92,8 @@ void log_retention::on_time(bool serves, lease_instant now, const log_leader::se
   };
   auto unasked = std::min(committed, replies_.needed_after().value_or(committed));
   auto bytes_before = copy.bytes();
-  if (auto upto = std::min(unasked, leader_.needed_after(now)); counted_ < upto && is_worth_it(copy.trimmed(), upto))
+  auto upto = std::min({unasked, leader_.needed_after(now, replica_.settings.changes.bytes), unfollowed()});
+  if (counted_ < upto && is_worth_it(copy.trimmed(), upto))
     copy.trim(upto);
   // The term that has trimmed the last entry may have ended before it could write the counts again.
   if (copy.entries() == 0 && copy.last() != position{} && open_.counts().is_known()) {

@@ -1,6 +1,6 @@
 // How long a primary keeps the entries of its log, and the replies in them.
 //
-//   trimmed ──▶ entries without replies, for an absent owner ──▶ entries with replies that may be asked for ──▶ last
+//   trimmed ──▶ entries for an absent owner or the feed ──▶ entries with replies that may be asked for ──▶ last
 //
 // Invariant: a reply that is still awaited is in a committed entry that has neither been trimmed nor lost its replies.
 #pragma once
@@ -31,6 +31,8 @@ public:
 
 private:
   bool is_settled(uint64_t client, uint64_t number, lease_instant known_since) const;
+  /// The last entry that the change feed does not need.
+  position unfollowed() const;
   void renew_replies(lease_instant now);
 
   replica_parts& replica_;

@@ -4,6 +4,7 @@
 #include "commands/export.hpp"
 #include "commands/key_uses.hpp"
 #include "commands/table.hpp"
+#include "protocol/modes/strong/primary/change_feed.hpp"
 #include "protocol/modes/strong/primary/execution.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
 #include "protocol/modes/strong/primary/range_read.hpp"
@@ -51,6 +52,11 @@ reply run_range(const arguments& args, execution& attempt, keyspace& /*keys*/) {
 
 reply run_span(const arguments& args, execution& attempt, keyspace& keys) { return read_range(attempt, args[1], keys); }
 
+reply run_feed(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  auto query = page_query::decode(args[1]);
+  return query ? reply::bulk(read_changes(attempt, *query).encode()) : commands::to_reply(commands::syntax_error());
+}
+
 reply run_sample(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   return range_reply(list_random_key(attempt, static_cast<uint64_t>(to_integer(args[1]).value_or(0))));
 }
@@ -92,8 +98,8 @@ reply run_snapshot(const arguments& args, execution& attempt, keyspace& /*keys*/
   auto& all = attempt.all();
   if (args.size() > 1 && (iequals(args[1], "open") || (args.size() > 2 && args[2] == "*")))
     all.locks.check_read_all();
-  return all.views.run(args, all.replica.store, all.replica.place.roles.term,
-                       attempt.wall().confirmed ? attempt.wall().ms : 0, all.replica.copy.stored_counts());
+  return all.views.run(args, all.replica.store, all.replica.copy, all.replica.place.roles.term,
+                       attempt.wall().confirmed ? attempt.wall().ms : 0);
 }
 
 reply run_copies(const arguments& /*args*/, execution& attempt, keyspace& /*keys*/) {
@@ -133,6 +139,7 @@ constexpr row rows[] = {
     {name::page, 2, takes_long, run_page},
     {name::range, 6, takes_long, run_range},
     {name::span, 2, 0, run_span},
+    {name::feed, 2, takes_long, run_feed},
     {name::sample, 2, takes_long, run_sample},
     {name::clear, 1, takes_long | flushes, run_clear},
     {name::snapshot, 1, takes_long, run_snapshot},
@@ -152,6 +159,13 @@ constexpr row rows[] = {
 };
 
 } // namespace
+
+bool reads_open_snapshot(const request& x) {
+  if (x.commands.size() != 1 || !begins_with(x, name::snapshot))
+    return false;
+  const auto& args = x.commands.front();
+  return args.size() > 2 && !iequals(args[1], "open") && !iequals(args[1], "cut") && args[2] != "*";
+}
 
 const row* find(std::string_view command) {
   if (command.substr(0, 3) != "kv.")

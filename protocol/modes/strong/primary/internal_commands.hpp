@@ -20,6 +20,8 @@ constexpr const char* deadlines = "kv.deadlines";                ///< Since firs
 constexpr const char* restored = "kv.restored";                  ///< Since first_with_transactions.
 /// Takes an encoded range_query, and returns a range_page. A backup may answer it. Since first_with_ranges.
 constexpr const char* span = "kv.span";
+/// Takes an encoded page_query, and returns an encoded change_page. Since first_with_changes.
+constexpr const char* feed = "kv.feed";
 } // namespace name
 
 enum flag : uint8_t {
@@ -42,6 +44,9 @@ const row* find(std::string_view command);
 inline bool begins_with(const request& x, std::string_view command) {
   return !x.commands.empty() && x.commands[0][0] == command;
 }
+
+/// True if the request only uses a snapshot that is open already, and therefore committed.
+bool reads_open_snapshot(const request& x);
 
 inline bool is_span(const arguments& args) { return args.size() == 2 && args[0] == name::span; }
 

@@ -57,6 +57,8 @@ std::optional<wait_reason> primary::run_unless_locked(const client_command& x, w
     now += budget.duration();
   } else if (auto step = execute(x, x.what, nullptr, wall, now, budget); std::holds_alternative<wait_reason>(step)) {
     reason = std::get<wait_reason>(step);
+  } else if (internal::reads_open_snapshot(x.what)) {
+    at_once_.push_back({x.from, encode_and_free(std::get<execution::outcome>(std::move(step)).told)});
   } else {
     now += budget.duration(); // Its reply is kept from its end on.
     conclude(x.id, x.from, std::get<execution::outcome>(std::move(step)), wall, now);
@@ -253,6 +255,14 @@ transaction_outbox primary::take_transactions(lease_instant now) {
   home_.on_committed(leader_.committed(), now);
   exchange_transactions(now);
   return std::exchange(for_others_, {});
+}
+
+feed_mark primary::mark(lease_instant now) {
+  if (!may_begin(now) || replica_.place.stage != bucket_stage::serving)
+    return {feed_mark::kind::unreadable};
+  const auto& copy = replica_.copy;
+  return {feed_mark::kind::source, {},          {},
+          leader_.committed(),     copy.last(), prepared_ages_.look(copy.transactions(), now)};
 }
 
 copy_source::facts primary::facts_for_copy() const {

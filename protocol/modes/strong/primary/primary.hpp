@@ -9,6 +9,7 @@
 
 #include "protocol/modes/strong/eviction/evictor.hpp"
 #include "protocol/modes/strong/log/log_retention.hpp"
+#include "protocol/modes/strong/primary/change_feed.hpp"
 #include "protocol/modes/strong/primary/execution.hpp"
 #include "protocol/modes/strong/reads/committed_versions.hpp"
 #include "protocol/modes/strong/sharding/copy_source.hpp"
@@ -97,6 +98,9 @@ public:
   home_attempts& home() { return home_; }
   const home_attempts& home() const { return home_; }
   const commit_driver& driver() const { return driver_; }
+
+  /// For the change feed.
+  feed_mark mark(lease_instant now);
 
   // Sharding jobs.
   copy_source::facts facts_for_copy() const;
@@ -188,6 +192,7 @@ private:
   home_attempts home_{keys_, driver_};
   copy_target copies_{replica_, leader_, keys_.open};
   committed_versions versions_;
+  prepared_ages prepared_ages_;
   std::set<request_id> held_moves_;
   std::optional<lease_instant> retired_since_;
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.

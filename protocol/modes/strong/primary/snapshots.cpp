@@ -5,6 +5,7 @@
 #include "commands/export.hpp"
 #include "commands/table.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/primary/snapshot_records.hpp"
 
 #include <algorithm>
 
@@ -17,13 +18,13 @@ public:
   explicit snapshot_keys(const log_store::snapshot& scan) : scan_(scan) {}
 
   std::optional<entry> read(const std::string& key) override {
-    auto object = record_of(key);
+    auto object = record_in(scan_, key);
     auto x = decode_lww(object);
     return x ? std::optional{entry_of(*x)} : std::nullopt;
   }
 
   std::string read_page(const std::string& name) override {
-    auto record = record_of(full_page_name(name));
+    auto record = record_in(scan_, full_page_name(name));
     auto page = decode_page(record);
     if (!page)
       commands::abort_as_damaged();
@@ -31,15 +32,6 @@ public:
   }
 
 private:
-  std::string record_of(const std::string& name) const {
-    std::string record;
-    scan_(name, [&](std::string_view first, std::string_view object) {
-      record = first == name ? object : "";
-      return false;
-    });
-    return record;
-  }
-
   const log_store::snapshot& scan_;
 };
 
@@ -56,14 +48,15 @@ reply values_in(const log_store::snapshot& scan, const lww_view& x) {
 
 std::string version_text(uint64_t term, timestamp time) { return std::to_string(term) + "-" + std::to_string(time); }
 
-reply snapshots::run(const arguments& args, log_store& store, uint64_t term, uint64_t now_ms,
-                     const std::optional<partition_counts>& counts) {
+reply snapshots::run(const arguments& args, log_store& store, const log_copy& copy, uint64_t term, uint64_t now_ms) {
   if (auto lists = args.size() == 3 && args[2] == "listing"; (lists || args.size() == 2) && iequals(args[1], "open")) {
     auto is_alike = [lists](const held& one) { return one.is_for_listing == lists; };
     if (static_cast<size_t>(count_if(open_, is_alike)) == (lists ? listings_max : open_max))
       open_.erase(std::find_if(open_.begin(), open_.end(), is_alike));
-    return reply::bulk(
-        open_.emplace_back(held{version_text(term, ++opened_), store.take_snapshot(), now_ms, lists, counts}).id);
+    return reply::bulk(open_
+                           .emplace_back(held{version_text(term, ++opened_), store.take_snapshot(), now_ms, lists,
+                                              copy.stored_counts(), copy.last()})
+                           .id);
   }
   if (args.size() < 3)
     return commands::to_reply(commands::syntax_error());
@@ -82,6 +75,12 @@ reply snapshots::run(const arguments& args, log_store& store, uint64_t term, uin
     return list(*x, args[3], static_cast<size_t>(std::min<int64_t>(*count, 1000)));
   if (auto cursor = args.size() == 5 && iequals(args[1], "export") ? to_integer(args[4]) : std::nullopt; cursor >= 0)
     return export_key(*x, args[3], static_cast<uint64_t>(*cursor));
+  if (args.size() == 4 && iequals(args[1], "names"))
+    return list_records(x->scan, x->counts, args[3], has_shortfall_);
+  if (args.size() == 4 && iequals(args[1], "changed"))
+    return list_changed(copy, x->at, x->counts.value_or(partition_counts{}).keys, args[3]);
+  if (iequals(args[1], "records"))
+    return read_records(x->scan, {args.begin() + 3, args.end()});
   return fetches || iequals(args[1], "read") ? read(*x, args, fetches) : commands::to_reply(commands::syntax_error());
 }
 

@@ -4,8 +4,7 @@
 #pragma once
 
 #include "base/lease_clock.hpp"
-#include "protocol/modes/strong/log/log_store.hpp"
-#include "protocol/modes/strong/partition_counts.hpp"
+#include "protocol/modes/strong/log/log_copy.hpp"
 #include "protocol/modes/strong/primary/key_listing.hpp"
 #include "protocol/modes/strong/request.hpp"
 
@@ -42,10 +41,10 @@ public:
   ///                          snapshot that lasts only for this command.
   ///   export ID KEY CURSOR -> a part of a collection (commands/export.hpp)
   ///   close ID
+  ///   names ID CURSOR, changed ID PLACE, records ID NAME ...: see snapshot_records.hpp
   /// @param now_ms keys that have expired by then are left out of a new snapshot; 0: none are.
-  /// @param counts of the store. The last page of a list from the beginning fails if the pages have had fewer keys.
-  reply run(const arguments& args, log_store& store, uint64_t term, uint64_t now_ms,
-            const std::optional<partition_counts>& counts);
+  /// The last page of a list from the beginning fails if the pages have had fewer keys than the log counts.
+  reply run(const arguments& args, log_store& store, const log_copy& copy, uint64_t term, uint64_t now_ms);
   /// True once after such a failure.
   bool take_shortfall() { return std::exchange(has_shortfall_, false); }
   /// As list_keys(). Nothing: the snapshot has ended.
@@ -61,6 +60,7 @@ private:
     uint64_t taken_ms = 0;
     bool is_for_listing = false;
     std::optional<partition_counts> counts{};
+    position at{}; ///< The last entry that it shows.
     /// The number of keys up to the start and the end of the last page, which a client may ask for again.
     std::map<std::string, uint64_t> keys_upto{};
     std::optional<lease_instant> idle_since{};

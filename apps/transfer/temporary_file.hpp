@@ -19,6 +19,8 @@ public:
   result<void> append(std::string_view bytes);
   /// Passes the whole content on in pieces, until `take` returns false.
   result<void> read_all(const std::function<bool(std::string_view)>& take) const;
+  result<std::string> read(uint64_t offset, size_t size) const;
+  uint64_t size() const { return size_; }
   void discard();
   /// Negative while there is no file. Its position stays at the start.
   int fd() const { return fd_; }

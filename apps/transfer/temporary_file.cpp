@@ -1,4 +1,4 @@
-#include "apps/dump/temporary_file.hpp"
+#include "apps/transfer/temporary_file.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -53,6 +53,13 @@ result<void> temporary_file::read_all(const std::function<bool(std::string_view)
       break;
   }
   return {};
+}
+
+result<std::string> temporary_file::read(uint64_t offset, size_t size) const {
+  std::string bytes(size, '\0');
+  if (::pread(fd_, bytes.data(), size, static_cast<off_t>(offset)) != static_cast<ssize_t>(size))
+    return fail(std::string{"cannot read a temporary file: "} + std::strerror(errno));
+  return bytes;
 }
 
 void temporary_file::discard() {

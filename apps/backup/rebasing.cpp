@@ -1,0 +1,59 @@
+#include "apps/backup/rebasing.hpp"
+
+#include "apps/backup/merged_keys.hpp"
+#include "apps/backup/part_writer.hpp"
+#include "apps/transfer/interrupt.hpp"
+
+namespace crema::cli {
+
+namespace {
+
+/// The feed of a leaderless bucket does not tell when keys expire, so they are dropped here.
+bool has_expired_by(const saved_key& x, uint64_t ms) {
+  auto is_over = [ms](uint64_t expires_at) { return expires_at != 0 && expires_at <= ms; };
+  return x.part ? x.begins_key() && x.ends_key() && is_over(x.part->expires_at)
+                : !x.values.empty() && all_of(x.values, [&](const auto& value) { return is_over(value.expires_at); });
+}
+
+result<void> join_chain(archive& backups, const backup_point& point, uint64_t base, saved_bucket& bucket) {
+  auto chain = backups.chain_of(point, bucket.name(), base);
+  if (chain.empty())
+    return fail(backups.error());
+  auto is_whole = chain.front()->whole;
+  merged_keys all{backups.target(), chain, is_whole ? merged_keys::content::records : merged_keys::content::changes,
+                  order_of(bucket, point)};
+  // No bucket has a + in its name.
+  part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + (is_whole ? "+all" : "+since"),
+                  is_whole};
+  auto drops_expired = is_whole && !bucket.has_pages && !bucket.feed.empty();
+  while (auto x = all.next()) {
+    if (interrupted())
+      return fail("interrupted");
+    if (drops_expired && has_expired_by(*x, point.begun_ms))
+      continue;
+    if (!out.write(*x) || (out.is_long() && !out.finish()))
+      return fail(out.error());
+  }
+  if (!all.error().empty() || !out.finish())
+    return fail(!all.error().empty() ? all.error() : out.error());
+  bucket.parts = out.parts();
+  bucket.needs = out.needs();
+  bucket.whole = is_whole;
+  bucket.is_estimated = bucket.is_estimated || drops_expired;
+  return {};
+}
+
+} // namespace
+
+result<backup_point> rebase(archive& backups, const backup_point& point, uint64_t base) {
+  auto joined = point;
+  joined.builds_on = base;
+  for (auto& bucket : joined.buckets)
+    if (auto done = bucket.whole ? result<void>{} : join_chain(backups, point, base, bucket); !done)
+      return fail(done.error().text + (backups.remove_unused(point) ? "" : "; " + backups.error()));
+  if (!backups.save(joined))
+    return fail(backups.error());
+  return joined;
+}
+
+} // namespace crema::cli

@@ -1,0 +1,193 @@
+"""The change feed, over RESP and HTTP."""
+
+import json
+import shutil
+import subprocess
+import urllib.error
+import urllib.request
+
+import resp
+from feed_case import KINDS, SOON, Consumer, FeedCase, contents
+from harness import wait_until
+from test_applications import PYTHON
+from test_job_queues import ROOT
+
+
+def writes(dice):
+    key = f"k{dice.randrange(300)}"
+    return [("DEL", key) if dice.random() < 0.3 else ("SET", key, dice.random())]
+
+
+class Items(FeedCase):
+    def test_every_kind_of_bucket_gives_its_keys_and_then_only_their_changes(self):
+        cluster = self.feeding(*KINDS)
+        n1, n2, n3 = cluster
+        for db, name in enumerate(KINDS):
+            with self.subTest(name):
+                self.write(n1, db, [("SET", f"k{i}", i) for i in range(500)])
+                consumer = Consumer(db)
+                consumer.drain(n2, "COUNT", 50)
+                self.assertEqual(consumer.strings(), contents(n1.port, db))
+                self.write(n3, db, [("DEL", "k1"), ("SET", "k2", "new", "PXAT", 4_000_000_000_000), ("SET", "big", "x" * 100_000)])
+                items = {tuple(x) for x in consumer.drain(n1)}
+                self.assertEqual({x[:2] if x[0] == b"large" else x for x in items},
+                                 {(b"gone", b"k1"), (b"string", b"k2", b"new", 4_000_000_000_000), (b"large", b"big")})
+                self.assertEqual(consumer.drain(n3), [])
+                self.assertEqual(consumer.complete_until, consumer.now)
+                self.write(n1, db, [("FLUSHDB",), ("SET", "after", 1)])
+                consumer.drain(n2)
+                self.assertEqual(consumer.strings(), {b"after": ("string", b"1")})
+
+    def test_collections_siblings_and_flushes(self):
+        node = self.feeding("one", "carts", "boards", "spread", size=1)["n1"]
+        one, carts, boards, spread = (Consumer(db) for db in range(4))
+        self.write(node, 0, [("RPUSH", "list", "a", "b"), ("SADD", "many", *range(2000)), ("SET", "brief", 1, "PX", 300)])
+        self.write(node, 1, [("KV.PUT", "cart", "milk"), ("KV.PUT", "cart", "tea")])
+        self.write(node, 2, [("ZADD", "scores", 1.5, "ann")])
+        wait_until(lambda: one.drain(node) is not None and b"brief" not in one.copy, SOON, "the expiry is an item")
+        self.assertEqual(one.copy, {b"list": (b"list", [[b"rpush", b"a", b"b"]], -1), b"many": (b"large", None)})
+        self.assertEqual(carts.drain(node), [[b"siblings", b"cart", [[b"tea", -1], [b"milk", -1]]]])
+        self.assertEqual(boards.drain(node), [[b"zset", b"scores", [[b"zadd", b"1.5", b"ann"]], -1]])
+        for consumer in (one, spread):
+            self.write(node, consumer.db, [("MSET", *(f"k{i // 2}" for i in range(60_000)))])
+            consumer.drain(node, "COUNT", 10_000)
+            self.write(node, consumer.db, [("MULTI",), ("FLUSHDB",), ("SET", "kept", 1), ("EXEC",)])
+            self.assertEqual(consumer.drain(node)[0], [b"flush"])
+            self.assertEqual(list(consumer.copy), [b"kept"])
+
+    def test_an_acknowledged_transaction_is_given_before_the_end(self):
+        cluster = self.feeding("spread")
+        consumer = Consumer(0)
+        for i in range(100):
+            self.write(cluster["n1"], 0, [("MSET", "a", i, "b", i, "c", i, "d", i)])
+            consumer.drain(cluster["n1"])
+            self.assertEqual(list(consumer.strings().values()), [("string", b"%d" % i)] * 4)
+
+    def test_a_blocked_call_ends_with_a_key_that_it_wants_and_may_read(self):
+        cluster = self.feeding("plain")
+        n1, n2, _ = cluster
+        self.write(n1, 0, [("ACL", "SETUSER", "ann", "on", "nopass", "~ann:*", "+@read")])
+        cursor = n1.ask("KV.CHANGES", "$")[0]
+        self.assertEqual(n2.ask("KV.CHANGES", cursor, "BLOCK", 50)[1:3], [[], b"end"])
+        with n1.client(timeout=SOON) as ann:
+            self.assertEqual(ann.call("AUTH", "ann", "-"), "OK")
+            ann.socket.sendall(resp.encode(("KV.CHANGES", cursor, "BLOCK", 0, "MATCH", "*:1")))
+            self.write(n2, 0, [("SET", "bob:1", 1), ("SET", "ann:2", 1), ("SET", "ann:1", 1)])
+            cursor, items, *_ = ann.read_reply()
+            self.assertEqual(items, [[b"string", b"ann:1", b"1", -1]])
+            ann.socket.sendall(resp.encode(("KV.CHANGES", cursor, "BLOCK", 0, "MATCH", "none")))
+            self.write(n1, 0, [("ACL", "SETUSER", "ann", "-kv.changes")])
+            self.assert_error(ann.read_reply(), "NOPERM")
+
+    def test_http_has_the_same_feed(self):
+        node = self.feeding("one", size=1)["n1"]
+
+        def get(query):
+            url = f"http://127.0.0.1:{node.entry['http_port']}/buckets/one/changes?{query}"
+            try:
+                with urllib.request.urlopen(url, timeout=SOON) as answer:
+                    return json.load(answer)
+            except urllib.error.HTTPError as refusal:
+                return refusal.code
+        self.write(node, 0, [("SET", "a", b"\xff"), ("HSET", "h", "f", "v")])
+        first = get("cursor=0")
+        self.assertEqual(first["changes"],
+                         [{"key": "a", "value_base64": "/w=="}, {"key": "h", "type": "hash", "commands": [["hset", "f", "v"]]}])
+        self.assertEqual(get(f"cursor={first['cursor']}&wait_ms=100")["changes"], [])
+        self.write(node, 0, [("DEL", "a", "h")])
+        self.assertEqual(get(f"cursor={first['cursor']}&wait_ms=9000&match=a")["changes"], [{"key": "a", "gone": True}])
+        self.assertEqual([get(x) for x in ("cursor=x", "wait_ms=-1", "count=1")], [400] * 3)
+        self.crema(node.cluster, "ctl", "bucket", "set", "one", "keep_changes_bytes=1")
+        self.wait_until_too_old(node, first["cursor"], "left the log")
+        self.assertEqual(get(f"cursor={first['cursor']}"), 410)
+
+    def test_the_example_keeps_an_index(self):
+        node = self.feeding("one", size=1)["n1"]
+        command = [PYTHON, ROOT / "examples/search_index.py", str(node.port), "0",
+                   self.directory() / "index.db", "tea"]
+        self.write(node, 0, [("SET", "doc:1", "green tea"), ("SET", "doc:2", "milk"), ("SET", "doc:3", "tea " * 20_000)])
+        self.assertEqual(subprocess.check_output(command, text=True), "doc:1\ndoc:3\n")
+        self.write(node, 0, [("DEL", "doc:1"), ("SET", "doc:2", "tea with milk")])
+        self.assertEqual(subprocess.check_output(command, text=True), "doc:2\ndoc:3\n")
+
+
+class Cursors(FeedCase):
+    def test_a_wrong_cursor_or_option_is_refused(self):
+        node = self.feeding("plain", "one", size=1)["n1"]
+        other = self.feeding("plain", size=1)["n1"]
+        cursor = node.ask("KV.CHANGES", "$")[0]
+        self.assert_error(node.ask("KV.CHANGES", cursor, db=1), "ERR", "another bucket")
+        self.assert_error(other.ask("KV.CHANGES", cursor), "ERR", "another cluster")
+        for text in (cursor[:-2], cursor + b"A", b"", b"17"):
+            self.assert_error(node.ask("KV.CHANGES", text), "ERR", "invalid cursor")
+        for options in (("COUNT", -1), ("BLOCK", "x"), ("MATCH",), ("FAST",)):
+            self.assert_error(node.ask("KV.CHANGES", cursor, *options), "ERR")
+        with node.client(db=1) as client:
+            self.assert_error(client.pipeline([("MULTI",), ("KV.CHANGES", "0"), ("EXEC",)])[-1], "EXECABORT")
+        self.crema(node.cluster, "ctl", "bucket", "set", "plain", "keep_changes_s=0")
+        self.assert_error(node.ask("KV.CHANGES", cursor), "ERR", "keep_changes_s=3600")
+        self.crema(node.cluster, "ctl", "bucket", "set", "plain", "keep_changes_s=60")
+        self.assertEqual(node.ask("KV.CHANGES", cursor)[2], b"end")
+
+    def test_a_cursor_is_too_old_after_its_time_its_bytes_or_a_sharding(self):
+        cluster = self.feeding("plain", "one", "spread")
+        node = cluster["n1"]
+        for db, name, limit in ((0, "plain", "keep_changes_bytes=10kb"), (2, "spread", "keep_changes_s=1")):
+            cursor = node.ask("KV.CHANGES", "$", db=db)[0]
+            self.crema(cluster, "ctl", "bucket", "set", name, limit)
+            self.wait_until_too_old(node, cursor, "left the log", db)
+        cursor = node.ask("KV.CHANGES", "$", db=1)[0]
+        self.crema(cluster, "ctl", "bucket", "shard", "one", "--yes", "--wait")
+        self.wait_until_too_old(node, cursor, "sharded", 1)
+        Consumer(1).drain(node)
+
+    def test_an_old_cursor_outlives_a_lost_disk_and_a_restart_of_all_nodes(self):
+        cluster = self.feeding("plain", "one", "spread")
+        n1, n2, n3 = cluster
+        consumers = [Consumer(db) for db in range(3)]
+        for x in consumers:
+            x.drain(n1)
+            with self.load([n1], x.db, writes) as replies:
+                self.wait_for_more(replies, 1000)
+        self.crema(cluster, "ctl", "sync-point")
+        n3.kill()
+        shutil.rmtree(n3.entry["data_dir"])
+        n3.start()
+        cluster.wait_ready()
+        wait_until(lambda: n1.ctl("status").returncode == 0 and n3.ctl("status").returncode == 0, 2 * SOON, "n3 is refilled")
+        for node in cluster:
+            node.terminate()
+        for node in (n1, n3):
+            node.start()
+        for x in consumers:
+            x.drain(n3)
+            self.assertEqual(x.strings(), contents(n1.port, x.db))
+
+    def test_a_consumer_follows_through_a_failover(self):
+        cluster = self.feeding("carts", "spread")
+        n1, n2, n3 = cluster
+        consumers = [Consumer(db) for db in range(2)]
+        with self.load([n1, n2], 0, writes), self.load([n1, n2], 1, writes) as replies:
+            for step in (n3.kill, n3.start):
+                for x in consumers:
+                    x.poll(n1)
+                step()
+                self.wait_for_more(replies, 300)
+        for x in consumers:
+            x.drain(n2)
+            self.assertEqual(x.strings(), contents(n1.port, x.db))
+
+    def test_the_time_stands_still_while_a_member_may_have_acknowledged_writes_alone(self):
+        cluster = self.feeding("talks")
+        n1, _, n3 = cluster
+        consumer = Consumer(0)
+        consumer.drain(n1)
+        before = consumer.complete_until
+        n3.kill()
+        cluster.wait_down("n3", SOON)
+        self.write(n1, 0, [("SET", "a", 1)])
+        self.assertEqual((consumer.poll(n1), consumer.complete_until, consumer.unread), ("waiting", before, [b"n3"]))
+        self.assertEqual(list(consumer.copy), [b"a"])
+        consumer.drain(n1, "REACHABLE")
+        self.assertEqual(consumer.poll(n1), "waiting")
+        self.assertLessEqual(consumer.complete_until, before)

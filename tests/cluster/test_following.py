@@ -1,0 +1,247 @@
+"""`crema backup --follow`, `crema restore --at TIME` and `crema dump --follow`."""
+
+import json
+import os
+import signal
+import subprocess
+import time
+
+import resp
+from feed_case import KINDS, SOON, FeedCase, contents
+from harness import child_setup, wait_until
+from test_backup_s3 import URL, ServerCase
+from test_job_queues import NODE, bullmq_example
+
+ACCOUNTS = [f"account:{i}" for i in range(40)]
+
+
+def transfer(dice):
+    payer, payee = dice.sample(ACCOUNTS, 2)
+    return [("MULTI",), ("DECRBY", payer, 7), ("INCRBY", payee, 7), ("EXEC",)]
+
+
+def of_every_type(name, round_number):
+    commands = [("SET", f"k{i}", round_number) for i in range(round_number, 200, 3)]
+    commands += [("DEL", f"k{round_number + 2}"), ("SET", "long", f"{round_number}" * 100_000)]
+    if name in ("boards", "one", "spread"):
+        commands += [("SADD", "many", *range(round_number * 3000, round_number * 3000 + 3000)), ("HSET", "few", round_number, 1)]
+    if name in ("one", "spread"):
+        commands += [("RPUSH", "queue", *range(2000)), ("LPOP", "queue", 500), ("SETRANGE", "long", 70_000, "changed"),
+                     ("XADD", "events", f"{round_number + 1}-0", "a", "b"), ("COPY", "queue", "moved", "REPLACE"),
+                     ("RENAME", "moved", f"moved{round_number % 2}")]
+    return commands
+
+
+class FollowCase(FeedCase):
+    def points(self, cluster):
+        return [x for x in json.loads(self.crema(cluster, "backup", "saved", "--list", "--json")[0])["backups"] if x["state"] == "complete"]
+
+    def next_point(self, cluster):
+        """-> the first complete one that begins from now on."""
+        now = time.time() * 1000
+        wait_until(lambda: (cluster.directory / "saved").exists() and any(x["begun_ms"] > now for x in self.points(cluster)),
+                   SOON, "a further point", every=0.3)
+        return next(x for x in self.points(cluster) if x["begun_ms"] > now)
+
+    def stop(self, process):
+        process.send_signal(signal.SIGTERM)
+        return self.finish(process)
+
+
+class Backups(FollowCase):
+    TIMEOUT = 400
+
+    def test_a_single_backup_saves_what_the_feed_names_in_every_kind_of_bucket(self):
+        cluster = self.feeding(*KINDS)
+        node, states = cluster["n1"], []
+        for round_number in range(3):
+            for db, name in enumerate(KINDS):
+                self.write(node, db, of_every_type(name, round_number))
+            self.crema(cluster, "ctl", "sync-point")
+            states.append([contents(node.port, db) for db in range(len(KINDS))])
+            saved = json.loads(self.crema(cluster, "backup", "saved", "--json", "--keep", 2)[0])
+            self.assertEqual(saved["keys"], sum(map(len, states[-1])))
+        before = [x.ask("INFO", "commandstats") for x in cluster]
+        self.assertEqual(json.loads(self.crema(cluster, "backup", "saved", "--json")[0])["changed"], 0)
+        listings = [[line for line in x.split() if line.startswith((b"cmdstat_kv.scan", b"cmdstat_kv.version"))] for x in before]
+        self.assertEqual([[line for line in x.ask("INFO", "commandstats").split() if line.startswith(b"cmdstat_kv.scan")] for x in cluster],
+                         [[line for line in x if line.startswith(b"cmdstat_kv.scan")] for x in listings])
+        for number in (2, 4):
+            self.crema(cluster, "restore", "saved", "--at", number, "--exact", "--yes")
+            self.crema(cluster, "ctl", "sync-point")
+            for db, name in enumerate(KINDS):
+                self.assertTrue(contents(node.port, db) == states[min(number, 3) - 1][db], f"{name} of backup {number}")
+
+    def test_a_flush_or_a_cursor_that_is_too_old_makes_a_backup_compare_the_keys(self):
+        cluster = self.feeding("plain", "one", size=1, keep_changes_bytes=1000)
+        node = cluster["n1"]
+        for db, name in enumerate(("plain", "one")):
+            self.write(node, db, of_every_type(name, 0))
+        cursors = [node.ask("KV.CHANGES", "$", db=db)[0] for db in range(2)]
+        self.crema(cluster, "backup", "saved")
+        for db, name in enumerate(("plain", "one")):
+            self.write(node, db, [("DEL", "k0", "queue", "many"), *of_every_type(name, 1)])
+            self.wait_until_too_old(node, cursors[db], "left the log", db)
+        for change in ([], [("MSET", *range(4000)), ("FLUSHDB",), ("SET", "only", 1)]):
+            self.write(node, 1, change)
+            self.crema(cluster, "backup", "saved")
+            for db, name in enumerate(("plain", "one")):
+                into = 5 + db + len(change)
+                self.crema(cluster, "restore", "saved", "--bucket", name, "--into", into)
+                self.assertTrue(contents(node.port, into) == contents(node.port, db), name)
+
+    def test_a_point_has_only_the_changed_pages_of_a_large_collection(self):
+        cluster = self.feeding("one", size=1)
+        node = cluster["n1"]
+        self.write(node, 0, [("HSET", "users", *(os.urandom(8).hex() for _ in range(2000))) for _ in range(100)])
+        whole = json.loads(self.crema(cluster, "backup", "saved", "--json")[0])["bytes"]
+        self.write(node, 0, [("HSET", "users", "ann", 1), ("HPEXPIREAT", "users", 4_000_000_000_000, "FIELDS", 1, "ann")])
+        self.assertLess(json.loads(self.crema(cluster, "backup", "saved", "--json")[0])["bytes"], whole / 100)
+        self.crema(cluster, "restore", "saved", "--bucket", "one", "--into", 1)
+        self.assertTrue(contents(node.port, 1) == contents(node.port))
+        self.assertEqual(node.ask("HPEXPIRETIME", "users", "FIELDS", 1, "ann", db=1), [4_000_000_000_000])
+
+    def test_every_point_before_a_bad_script_has_the_right_total(self):
+        cluster = self.feeding("spread")
+        n1, n2, n3 = cluster
+        self.write(n1, 0, [("SET", x, 1000) for x in ACCOUNTS])
+        follower = self.start(cluster, "backup", "saved", "--follow", "--every", 1)
+
+        def restart_follower():
+            follower.kill()
+            follower.wait()
+            return self.start(cluster, "backup", "saved", "--follow", "--every", 1)
+        with self.load([n1, n2], 0, transfer) as replies:
+            for step in (n3.kill, n3.start, restart_follower):
+                self.next_point(cluster)
+                last = step()
+                self.wait_for_more(replies)
+        good = self.next_point(cluster)
+        state = contents(n1.port)
+        ruined_at = time.time()
+        self.write(n1, 0, [("EVAL", "for _, k in ipairs(KEYS) do redis.call('SET', k, 0) end", len(ACCOUNTS), *ACCOUNTS)])
+        self.next_point(cluster)
+        seen = set()
+        for point in self.points(cluster):
+            if point["backup"] <= good["backup"]:
+                self.crema(cluster, "restore", "saved", "--at", point["backup"], "--bucket", "spread", "--into", 1, "--exact", "--yes")
+                balances = tuple(map(int, n1.ask("MGET", *ACCOUNTS, db=1)))
+                self.assertEqual(sum(balances), 1000 * len(ACCOUNTS), point)
+                seen.add(balances)
+        self.assertGreater(len(seen), 2)
+        said = self.crema(cluster, "restore", "saved", "--at", f"@{ruined_at:.3f}", "--exact", "--yes")[0].decode()
+        self.assertRegex(said, r"--at is \S+ \S+ \w+ \([+-]\d{4}\): backup \d+ has the writes until")
+        self.assertEqual(contents(n1.port), state)
+        self.assertIn("--list", self.crema(cluster, "restore", "saved", "--at", "2020-01-01 14:02", code=1)[1])
+        self.assertIn("14:02", self.crema(cluster, "restore", "saved", "--at", "14.02h", code=2)[1])
+        self.stop(last)
+
+    def test_old_points_are_thinned_and_the_rest_is_whole(self):
+        cluster = self.feeding("plain", "one", size=1)
+        node = cluster["n1"]
+        follower = self.start(cluster, "backup", "saved", "--follow", "--every", 1, "--keep-for", "1s,1h,1h,1h", "--quiet")
+        for round_number in range(3):
+            for db, name in enumerate(("plain", "one")):
+                self.write(node, db, of_every_type(name, round_number))
+            last = self.next_point(cluster)["backup"]
+        wait_until(lambda: last not in [x["backup"] for x in self.points(cluster)], 120 + SOON, "the point is thinned", every=1)
+        self.crema(cluster, "backup", "saved", "--check")
+        for db, name in enumerate(("plain", "one")):
+            self.crema(cluster, "restore", "saved", "--at", "now", "--bucket", name, "--into", db + 2)
+            self.assertTrue(contents(node.port, db + 2) == contents(node.port, db), name)
+        self.assertEqual(self.stop(follower), "")
+
+    def test_following_needs_the_feed_of_each_bucket_with_keys(self):
+        cluster = self.feeding("plain", "one", size=1)
+        self.crema(cluster, "ctl", "bucket", "set", "plain", "keep_changes_s=0")
+        self.crema(cluster, "dump", "--follow", "--until-caught-up")
+        self.write(cluster["n1"], 0, [("SET", "a", 1)])
+        for tool in (["backup", "saved"], ["dump"]):
+            self.assertIn("bucket set plain keep_changes_s=", self.crema(cluster, *tool, "--follow", code=1)[1])
+
+
+class OnS3(ServerCase):
+    TIMEOUT = 400
+
+    def test_a_point_is_restored_while_further_ones_are_added(self):
+        self.crema(self.source, "ctl", "bucket", "set", "0", "keep_changes_s=600")
+        follower = self.begin("backup", URL, "--follow", "--every", 1)
+        self.assertIn("backup 1 ", follower.stdout.readline())
+        self.node.ask("SET", "late", 1)
+        wait_until(lambda: " 1 keys changed" in follower.stdout.readline(), SOON, "a point has the key")
+        self.check_restore("--at", f"@{time.time():.3f}")
+
+
+class Dumps(FollowCase):
+    def piped(self, cluster, reader, *options):
+        dump = subprocess.Popen(self.words(cluster, "dump", "--follow", "--cursor-file", "place", *options), cwd=cluster.directory,
+                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, preexec_fn=child_setup())
+        target = subprocess.Popen(reader, stdin=dump.stdout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                                  preexec_fn=child_setup())
+        dump.stdout.close()
+        for process, said in ((dump, dump.stderr), (target, target.stdout)):
+            self.addCleanup(said.close)
+            self.addCleanup(process.wait)
+            self.addCleanup(process.kill)
+        return dump, target
+
+    def catch_up(self, cluster, reader, *options):
+        dump, target = self.piped(cluster, reader, "--until-caught-up", *options)
+        self.finish(target)
+        self.assertEqual(dump.wait(SOON), 0, dump.stderr.read())
+
+    def test_a_standby_cluster_stays_equal_although_its_loader_is_killed(self):
+        source, standby = self.feeding(*KINDS), self.feeding(*KINDS, size=1)
+        reader = self.words(standby, "load", "-")
+        dump, loader = self.piped(source, reader)
+        for db, name in enumerate(KINDS):
+            self.write(source["n1"], db, of_every_type(name, 0))
+        wait_until(lambda: standby["n1"].ask("EXISTS", "moved0", db=5) == 1, SOON, "the standby follows")
+        loader.send_signal(signal.SIGSTOP)
+        for db, name in enumerate(KINDS):
+            self.write(source["n1"], db, [("SET", "missed", 1), ("DEL", "k0")])
+        self.assertIn("changes, ", dump.stderr.readline() + dump.stderr.readline())
+        loader.kill()
+        self.assertEqual(dump.wait(SOON), 1)
+        self.write(source["n2"], 4, [("MSET", *range(4000)), ("FLUSHDB",)])
+        for db, name in enumerate(KINDS):
+            self.write(source["n2"], db, of_every_type(name, 1))
+        self.catch_up(source, reader)
+        self.crema(source, "ctl", "sync-point")
+        for db, name in enumerate(KINDS):
+            self.assertTrue(contents(standby["n1"].port, db) == contents(source["n1"].port, db), name)
+
+    def test_a_redis_follows_bullmq(self):
+        cluster = self.feeding("plain", "carts", "one")
+        _, port = self.redis_server()
+        reader, options = ["redis-cli", "-p", str(port), "--pipe"], ("--format", "resp")
+        dump, target = self.piped(cluster, reader, *options)
+        subprocess.run([NODE, "jobs.js", str(cluster["n1"].port)], cwd=bullmq_example(self), check=True, capture_output=True)
+        dump.terminate()
+        self.assertIn("errors: 0", self.finish(target))
+        self.assertEqual(dump.wait(SOON), 0, dump.stderr.read())
+        self.write(cluster["n1"], 2, [("DEL", "bull:mail:1", "bull:mail:stalled-check")])
+        self.catch_up(cluster, reader, *options)
+        held = contents(cluster["n1"].port, 2)
+        self.assertGreater(len(held), 1000)
+        self.assertTrue(contents(port, 2) == held)
+        with resp.Client(port) as redis:
+            self.assertEqual(redis.call("DBSIZE"), 0)
+
+    def test_a_file_is_continued_behind_its_last_whole_page(self):
+        cluster = self.feeding("one", size=1)
+        node, file = cluster["n1"], cluster.directory / "out"
+        words = ("dump", "--follow", "--until-caught-up", "--cursor-file", "place", "--output", "out")
+        self.write(node, 0, [("SET", "a", 1), ("SET", "b", 2)])
+        self.crema(cluster, *words)
+        with file.open("a") as torn:
+            torn.write('{"key": "ha')
+        self.write(node, 0, [("DEL", "a")])
+        self.crema(cluster, *words)
+        self.assertEqual([x for x in map(json.loads, file.read_text().splitlines()) if "complete_until" not in x],
+                         [{"bucket": "one", "key": "a", "value": "1"}, {"bucket": "one", "key": "b", "value": "2"},
+                          {"bucket": "one", "key": "a", "gone": True}])
+        self.assertIn("--match", self.crema(cluster, *words, "--match", "b*", code=1)[1])
+        self.crema(cluster, "ctl", "bucket", "set", "one", "keep_changes_bytes=1")
+        self.wait_until_too_old(node, json.loads((cluster.directory / "place").read_text())["cursors"]["one"], "left the log")
+        self.assertIn("empty the copy, remove place", self.crema(cluster, *words, code=1)[1])
