@@ -4,6 +4,7 @@
 #include "apps/backup/backup_report.hpp"
 #include "apps/backup/backup_run.hpp"
 #include "apps/backup/damage_check.hpp"
+#include "apps/backup/moment.hpp"
 #include "apps/backup/outcome_report.hpp"
 #include "apps/backup/thinning.hpp"
 #include "apps/commands.hpp"
@@ -87,7 +88,11 @@ void add_backup_command(CLI::App& app, action& chosen) {
       ->excludes("--list")
       ->excludes("--check")
       ->excludes("--keep");
-  command->add_option("--every", options->every_s, "With --follow: the seconds between two backups (default: 5)")
+  command->add_option("--every", options->every_s, "With --follow: the time between two backups (default: 5s)")
+      ->transform([](const std::string& text) {
+        auto ms = parse_duration_ms(text);
+        return ms && *ms % 1000 == 0 ? std::to_string(*ms / 1000) : text;
+      })
       ->check(CLI::Range(1, 86'400))
       ->needs("--follow");
   command

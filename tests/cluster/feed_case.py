@@ -61,7 +61,10 @@ class Consumer:
     def drain(self, node, *options):
         """-> the items up to the end."""
         self.items = []
-        wait_until(lambda: self.poll(node, *options) == "end", SOON, "the feed reaches its end", every=0.01)
+        try:
+            wait_until(lambda: self.poll(node, *options) == "end", SOON, "the feed reaches its end", every=0.01)
+        except AssertionError as error:
+            raise AssertionError(f"db {self.db}: {error}: {self.cause}") from None
         return self.items
 
     def strings(self):

@@ -11,6 +11,7 @@ from feed_case import KINDS, SOON, Consumer, FeedCase, contents
 from harness import wait_until
 from test_applications import PYTHON
 from test_job_queues import ROOT
+from test_self_repair import is_level
 
 
 def writes(dice):
@@ -154,9 +155,8 @@ class Cursors(FeedCase):
         shutil.rmtree(n3.entry["data_dir"])
         n3.start()
         cluster.wait_ready()
-        wait_until(lambda: n1.ctl("status").returncode == 0 and n3.ctl("status").returncode == 0, 2 * SOON, "n3 is refilled")
-        for node in cluster:
-            node.terminate()
+        wait_until(lambda: all(map(is_level, cluster)), 2 * SOON, "n3 is refilled")
+        cluster.stop()
         for node in (n1, n3):
             node.start()
         for x in consumers:

@@ -139,7 +139,7 @@ class Backups(FollowCase):
     def test_old_points_are_thinned_and_the_rest_is_whole(self):
         cluster = self.feeding("plain", "one", size=1)
         node = cluster["n1"]
-        follower = self.start(cluster, "backup", "saved", "--follow", "--every", 1, "--keep-for", "1s,1h,1h,1h", "--quiet")
+        follower = self.start(cluster, "backup", "saved", "--follow", "--every", "1s", "--keep-for", "1s,1h,1h,1h", "--quiet")
         for round_number in range(3):
             for db, name in enumerate(("plain", "one")):
                 self.write(node, db, of_every_type(name, round_number))
