@@ -80,10 +80,12 @@ void add_address_option(CLI::App& command, std::vector<address>& nodes, const st
 std::vector<address> nodes_to_ask(const std::vector<address>& given) {
   if (!given.empty())
     return given;
-  std::vector<address> nodes{address{}};
-  for (auto& where : serving::nodes_served_here())
-    if (where.port != nodes.front().port)
-      nodes.push_back(std::move(where));
+  auto nodes = serving::nodes_served_here();
+  // An unused default port has nothing to do with a local `crema serve`, and must not appear in its errors.
+  if (const address usual; nodes.empty() || serving::bind_error({usual.host}, usual.port) == EADDRINUSE) {
+    nodes.erase(std::remove(nodes.begin(), nodes.end(), usual), nodes.end());
+    nodes.insert(nodes.begin(), usual);
+  }
   const auto dir = cluster_options{}.dir;
   for (const auto& name : nodes_with_pid_file(dir)) {
     auto process = find_running(dir, name);
@@ -125,11 +127,12 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
       auto subject = first.front() == "KV.READY" ? to_string(where) + " is not ready: " : "";
       give_up(reply ? subject + without_code(reply->text) : client->error());
     } else {
+      found_ = found_ || client->error().rfind("cannot connect", 0) != 0; // TLS or the login has failed.
       give_up(client->error());
     }
   }
   if (by_default_ && !found_)
-    why_ += " (--address HOST:PORT asks another node)";
+    why_ = "found no node on this machine: " + why_ + " (--address HOST:PORT asks another node)";
   return nullptr;
 }
 

@@ -16,7 +16,7 @@ namespace crema::cli {
 void add_address_option(CLI::App& command, std::vector<address>& nodes, const std::string& name = "--address");
 
 /// Returns the given addresses. The defaults are 127.0.0.1:6401, a local `crema serve`, and the nodes of the cluster
-/// that runs from ./crema-run.
+/// that runs from ./crema-run. Beside a `crema serve`, port 6401 is left out unless it is in use.
 std::vector<address> nodes_to_ask(const std::vector<address>& given);
 
 /// An error that says that nothing was done, for a cause that another node may not have.

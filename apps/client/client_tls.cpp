@@ -8,6 +8,7 @@
 #include <openssl/x509v3.h>
 
 #include <csignal>
+#include <cstring>
 
 #include <unistd.h>
 
@@ -22,6 +23,12 @@ tls::files& chosen() {
   return files;
 }
 
+/// OpenSSL reports a missing file as "system lib".
+std::string tls_file_error(const char* option, const std::string& file) {
+  auto error = tls::last_error();
+  return option + (" " + file) + ": " + (::access(file.c_str(), R_OK) != 0 ? std::strerror(errno) : error);
+}
+
 tls::context_ptr make_context(const tls::files& files, std::string& why) {
   std::signal(SIGPIPE, SIG_IGN); // OpenSSL writes to sockets as to files.
   ERR_clear_error();
@@ -30,11 +37,11 @@ tls::context_ptr make_context(const tls::files& files, std::string& why) {
   if (c == nullptr || (files.authority.empty() && SSL_CTX_set_default_verify_paths(c) != 1))
     why = "cannot set up TLS: " + tls::last_error();
   else if (!files.authority.empty() && SSL_CTX_load_verify_file(c, files.authority.c_str()) != 1)
-    why = "--cacert " + files.authority + ": " + tls::last_error();
+    why = tls_file_error("--cacert", files.authority);
   else if (!files.certificate.empty() && SSL_CTX_use_certificate_chain_file(c, files.certificate.c_str()) != 1)
-    why = "--cert " + files.certificate + ": " + tls::last_error();
+    why = tls_file_error("--cert", files.certificate);
   else if (!files.certificate.empty() && SSL_CTX_use_PrivateKey_file(c, files.key.c_str(), SSL_FILETYPE_PEM) != 1)
-    why = "--key " + files.key + ": " + tls::last_error();
+    why = tls_file_error("--key", files.key);
   if (!why.empty())
     return nullptr;
   SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION);
@@ -78,8 +85,25 @@ void forget_tls_options() { chosen() = {}; }
 bool uses_tls() { return !chosen().authority.empty() || (url_of_cluster() && url_of_cluster()->tls); }
 
 tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why) {
-  static auto context = make_context(chosen(), why);
+  static std::string failure;
+  static auto context = make_context(chosen(), failure);
+  why = failure;
   return context ? connection_in(*context, host) : nullptr;
+}
+
+std::string with_tls_cure(const std::string& error, bool is_source) {
+  auto says = [&error](const char* words) { return error.find(words) != std::string::npos; };
+  const std::string option = is_source ? "--source-" : "--";
+  if (says("alert certificate required"))
+    return "it requires a client certificate: pass one with " + option + "cert and " + option + "key";
+  if (says("alert unknown ca") || says("alert bad certificate") || says("alert certificate") ||
+      says("alert decrypt error"))
+    return "it refuses the client certificate in " + option + "cert: " + error;
+  if (says("mismatch"))
+    return error + " (use a host name or address that its certificate names)";
+  if (says("issuer") || says("self-signed") || says("signature failure"))
+    return error + " (" + option + "cacert must name the authority that signed it)";
+  return error;
 }
 
 tls::context_ptr context_for_other(const tls::files& files, std::string& why) { return make_context(files, why); }

@@ -24,7 +24,11 @@ bool uses_tls();
 /// @returns null, and says why, if the files cannot be used.
 tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why);
 
-/// The same for a server that is not a node, which has its own files. An empty authority stands for the system's.
+/// Adds the cure to an error of tls::socket, if it is about a certificate.
+/// @param is_source the server is the source of an import, whose options begin with --source-.
+std::string with_tls_cure(const std::string& error, bool is_source);
+
+/// TLS for a server that is not a node, which has its own files. An empty authority stands for the system's.
 tls::context_ptr context_for_other(const tls::files& files, std::string& why);
 tls::ssl_ptr connection_in(SSL_CTX& context, const std::string& host);
 

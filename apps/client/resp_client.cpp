@@ -133,6 +133,7 @@ bool resp_client::open(const address& where) {
 }
 
 bool resp_client::connect_to_other(const address& where, SSL_CTX* context) {
+  is_other_ = true;
   return dial(where) && (context == nullptr || begin_tls(context));
 }
 
@@ -179,10 +180,13 @@ bool resp_client::log_in() {
     return true;
   auto user = or_variable(url.user, "CREMA_USER");
   auto reply = authenticate(user.empty() ? "default" : std::string{without_blanks(user)}, password);
-  if (reply && reply->is_error())
-    return fail(to_string(where_) + " does not take the password in " +
-                (url.password == password ? "the URL: " : "CREMA_PASSWORD: ") + without_code(reply->text));
-  return reply.has_value();
+  if (!reply || !reply->is_error())
+    return reply.has_value();
+  if (reply->text.rfind("WRONGPASS", 0) != 0) // The node refuses the connection, whatever the password.
+    return fail(to_string(where_) + ": " + without_code(reply->text));
+  return fail(to_string(where_) + " does not take the password in " +
+              (url.password == password ? "the URL" : "CREMA_PASSWORD") +
+              (user.empty() ? "" : " for the user " + user) + ": " + reply->text);
 }
 
 std::optional<resp_reply> resp_client::authenticate(const std::string& user, const std::string& password) {
@@ -209,13 +213,21 @@ bool resp_client::begin_tls(SSL_CTX* of_other) {
     auto state = tls_->handshake();
     if (state == tls::socket::state::done)
       return true;
-    if (state == tls::socket::state::closed || state == tls::socket::state::failed)
+    auto has_ended = state == tls::socket::state::closed || state == tls::socket::state::failed;
+    if (!has_ended && wait_for(state))
+      continue;
+    why = has_ended ? tls_->error() : std::strerror(errno);
+    if (tls_->is_answered() || why.find("alert") != std::string::npos)
       return fail("no TLS with " + to_string(where_) + ": " +
-                  (tls_->is_answered() || of_other != nullptr
-                       ? tls_->error()
-                       : "the handshake was refused: check tls.clients of the node, and --cert"));
-    if (!wait_for(state))
-      return fail("no TLS with " + to_string(where_) + ": " + std::strerror(errno));
+                  with_tls_cure(why.empty() ? "the connection was closed" : why, is_other_));
+    // A port without TLS answers in plain text, closes the connection, or waits for the end of a line.
+    return fail(
+        "no TLS with " + to_string(where_) +
+        (has_ended ? ": the port does not speak TLS"
+                   : ": no answer in time, so the server hangs or does not speak TLS") +
+        (is_other_
+             ? " (without TLS, use redis://)"
+             : " (without TLS, leave out --cacert, CREMA_CACERT and rediss://; tls.clients of the node turns it on)"));
   }
 }
 
@@ -224,8 +236,10 @@ bool resp_client::send_all(std::string_view bytes) {
     size_t sent = 0;
     auto state = tls_->write(bytes.data(), bytes.size(), sent);
     bytes.remove_prefix(sent);
-    if (state == tls::socket::state::closed || state == tls::socket::state::failed)
-      return fail("cannot send to " + to_string(where_) + ": " + tls_->error());
+    if (state == tls::socket::state::closed || state == tls::socket::state::failed) {
+      tls_->peek(); // TLS 1.3 refuses a client certificate after the handshake, with an alert that is still unread.
+      return fail("cannot send to " + to_string(where_) + ": " + with_tls_cure(tls_->error(), is_other_));
+    }
     if (state != tls::socket::state::done && !wait_for(state))
       return fail("cannot send to " + to_string(where_) + ": " + std::strerror(errno));
   }
@@ -275,7 +289,7 @@ bool resp_client::fill(bool may_time_out) {
       return fail(errno == ETIMEDOUT
                       ? to_string(where_) + " has not answered within " + std::to_string(timeout_.count()) + " ms"
                       : "cannot receive from " + to_string(where_) + ": " +
-                            (errno == EPROTO && tls_ ? tls_->error() : std::strerror(errno)));
+                            (errno == EPROTO && tls_ ? with_tls_cure(tls_->error(), is_other_) : std::strerror(errno)));
   }
 }
 
@@ -322,6 +336,9 @@ bool resp_client::read_reply(resp_reply& reply, size_t depth) {
   case '-':
     if (reply.text.rfind("NOAUTH", 0) == 0)
       reply.text += " (allowed: with the password in CREMA_PASSWORD, and the user in CREMA_USER if it is not default)";
+    if (!is_other_ && reply.text.rfind("ERR this node takes clients by TLS only", 0) == 0) // Its cure is for redis-cli.
+      reply.text =
+          "ERR the node takes clients by TLS only: pass its certificate authority with --cacert or CREMA_CACERT";
     reply.what = kind::error;
     return true;
   case ':':

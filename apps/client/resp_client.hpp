@@ -88,6 +88,7 @@ private:
   std::chrono::milliseconds timeout_;
   clock::time_point deadline_;
   address where_;
+  bool is_other_ = false; ///< The server is not a node of the cluster.
   storage::descriptor socket_;
   std::unique_ptr<tls::socket> tls_; ///< Null: the connection is not encrypted.
   std::string queued_;               ///< Not sent yet.

@@ -93,7 +93,10 @@ result<std::unique_ptr<resp_client>> source_server::connect(const address& where
     return client;
   auto reply = client->authenticate(url_.user, *url_.password);
   if (!reply)
-    return fail("the source: " + client->error());
+    return fail("the source: " + client->error() + (url_.tls ? "" : " (a source with TLS needs rediss://)"));
+  for (const auto* refusal : {"DENIED", "ERR max number of clients", "ERR this node takes clients by TLS only"})
+    if (reply->text.rfind(refusal, 0) == 0)
+      return fail("the source refuses the connection: " + without_code(reply->text));
   if (reply->is_error()) // A server without AUTH would repeat the password in its error.
     return fail("the source " + to_string(where) + " does not take the user and password");
   return client;

@@ -226,6 +226,33 @@ class Clients(TlsCase):
         self.assertIn("no TLS", crema(*by_url).stderr, "the system does not trust the cluster's authority")
         self.assertEqual(crema(*by_url, env={"SSL_CERT_FILE": cluster.tls / "ca.crt"}).stdout, "v\n")
 
+    def test_the_commands_of_crema_name_the_cause_of_a_refusal(self):
+        cluster, other = self.prepared(1), self.prepared(1)
+        node, plain = cluster["n1"], other["n1"]
+        for x in (cluster, other):
+            self.assertEqual(crema("tls", "client", "reports", "--out", x.tls).returncode, 0)
+        self.use(cluster, node, clients="require", client_certificates="require")
+        node.start()
+        plain.start().wait_ready()
+        wait_until(lambda: self.ready_by_tls(cluster, node, "reports"), CHANGE, "the node serves")
+        trusting = ("--cacert", cluster.tls / "ca.crt")
+
+        def showing(x):
+            return *trusting, "--cert", x.tls / "reports.crt", "--key", x.tls / "reports.key"
+        for at, options, cause in [(node, (), "by TLS only: pass its certificate authority with --cacert"),
+                                   (node, ("--cacert", "absent.crt"), "--cacert absent.crt: No such file"),
+                                   (node, ("--cacert", other.tls / "ca.crt"), "--cacert must name the authority"),
+                                   (node, trusting, "requires a client certificate"),
+                                   (node, showing(other), "refuses the client certificate"),
+                                   (plain, trusting, "does not speak TLS"),
+                                   (node, showing(cluster), "does not take the password in CREMA_PASSWORD for the user nobody")]:
+            for words in [("get", "k"), ("status",), ("dump", "--timeout", 1), ("backup", cluster.directory / "saved", "--timeout", 1)]:
+                with self.subTest(cause, words=words):
+                    done = crema(*words, "--address", f"{at.host}:{at.port}", *options, env={"CREMA_USER": "nobody", "CREMA_PASSWORD": "x"})
+                    self.assertEqual(done.returncode, 1)
+                    self.assertIn(cause, done.stderr)
+                    self.assertEqual("password" in done.stderr, "password" in cause, done.stderr)
+
     def test_a_new_certificate_is_shown_without_a_restart(self):
         cluster = self.prepared(1)
         node = cluster["n1"]
