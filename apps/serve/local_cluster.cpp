@@ -3,6 +3,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/node/stop_signals.hpp"
 #include "apps/serve/data_choice.hpp"
+#include "apps/serve/serve_config.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "apps/transfer/options.hpp"
@@ -30,6 +31,7 @@ struct child_node {
   serve_options options;
   pid_t pid = 0; ///< 0: the process is not running.
   std::streamoff log_start = 0;
+  std::string page{}; ///< The URL of its status page.
 
   std::string log() const { return options.dir + ".log"; }
   config::address local_address(uint16_t port) const {
@@ -97,6 +99,9 @@ result<std::vector<child_node>> plan_children(const serve_options& options) {
 /// The child has a process group of its own, so Ctrl-C reaches it once, through this process. It stops if this one
 /// dies.
 result<void> start_child(child_node& node) {
+  CREMA_TRY(auto http_port, choose_http_port(node.options)); // The child makes the same choice.
+  const auto& http_host = node.options.http_bind;
+  node.page = "http://" + address_text(is_any_address(http_host) ? "127.0.0.1" : http_host, http_port) + "/";
   auto words = node.command();
   words.insert(words.end(), {"--name", node.options.name, "--local-nodes", std::to_string(node.options.nodes)});
   if (!node.options.join.empty())
@@ -152,9 +157,9 @@ result<bool> wait_until_serving(std::vector<child_node>& nodes, const sigset_t& 
 }
 
 void show_children(const std::vector<child_node>& nodes) {
-  std::vector<std::vector<std::string>> rows{{"node", "port", "pid", "log"}};
+  std::vector<std::vector<std::string>> rows{{"node", "port", "pid", "status page", "log"}};
   for (const auto& x : nodes)
-    rows.push_back({x.options.name, std::to_string(x.options.port), std::to_string(x.pid), x.log()});
+    rows.push_back({x.options.name, std::to_string(x.options.port), std::to_string(x.pid), x.page, x.log()});
   std::cout << format_table(rows) << "\nReady to accept connections. ";
   if (nodes.size() < 3)
     std::cout << "Fewer than three nodes do not survive the loss of one.\n";

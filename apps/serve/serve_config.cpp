@@ -62,22 +62,6 @@ result<void> add_redis_settings(const serve_options& options, nlohmann::json& tr
   return {};
 }
 
-/// No other node needs to know the HTTP port, so the default gives way to whatever is there.
-result<uint16_t> choose_http_port(const serve_options& options) {
-  constexpr uint16_t step = 97, tries = 20;
-  auto hosts = config::listening_addresses(options.http_bind);
-  auto port = options.http_port.value_or(http_port_for(options.port));
-  auto error_at = [&] {
-    return port == options.own_peer_port() || port == options.sentinel_port ? EADDRINUSE : bind_error(hosts, port);
-  };
-  for (uint16_t i = 0; !options.http_port && i < tries && error_at() == EADDRINUSE; ++i)
-    port = port_beside(port, step);
-  if (auto error = error_at(); error != 0)
-    return fail(fmt::format("cannot listen for HTTP on {}: {}. Choose another --http-port or --http-bind",
-                            config::to_string({options.http_bind, port}), std::strerror(error)));
-  return port;
-}
-
 nlohmann::json dbs_of_redis(bool sharded) {
   auto buckets = nlohmann::json::array();
   for (uint16_t db = 0; db < protocol::served_dbs; ++db)
@@ -93,6 +77,21 @@ void share_machine(config::cluster_config& x, uint32_t nodes) {
 }
 
 } // namespace
+
+result<uint16_t> choose_http_port(const serve_options& options) {
+  constexpr uint16_t step = 97, tries = 20;
+  auto hosts = config::listening_addresses(options.http_bind);
+  auto port = options.http_port.value_or(http_port_for(options.port));
+  auto error_at = [&] {
+    return port == options.own_peer_port() || port == options.sentinel_port ? EADDRINUSE : bind_error(hosts, port);
+  };
+  for (uint16_t i = 0; !options.http_port && i < tries && error_at() == EADDRINUSE; ++i)
+    port = port_beside(port, step);
+  if (auto error = error_at(); error != 0)
+    return fail(fmt::format("cannot listen for HTTP on {}: {}. Choose another --http-port or --http-bind",
+                            config::to_string({options.http_bind, port}), std::strerror(error)));
+  return port;
+}
 
 nlohmann::json db_of_redis(uint16_t db, bool sharded) {
   nlohmann::json x{{"name", protocol::name_of_db(db)}, {"db", db}, {"mode", "strong"}, {"transactions", "bucket"}};

@@ -19,4 +19,7 @@ bool is_settings_file(const std::string& file);
 /// Checks such a file without looking at this machine. The result has one node that stands for any.
 result<config::cluster_config> load_settings_file(const std::string& file);
 
+/// No other node needs to know the HTTP port, so the default gives way to whatever is there.
+result<uint16_t> choose_http_port(const serve_options& options);
+
 } // namespace crema::cli::serving

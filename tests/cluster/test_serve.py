@@ -323,6 +323,13 @@ class OnOneMachine(ClusterCase):
             return stat.exists() and ") Z " not in stat.read_text()
         pids = start()
         self.assertEqual(answer_of(parent, "SET", "k", "v"), "OK")
+        page_port = re.findall(r"^n2 .* http://127.0.0.1:(\d+)/ ", parent.log_text(), re.MULTILINE)[0]
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", int(page_port), timeout=10 * SLOWNESS)) as page:
+            page.request("GET", "/status")
+            self.assertEqual(json.load(page.getresponse())["node"], "n2")
+        refused = subprocess.run([BINARY, "status"], capture_output=True, text=True, timeout=60 * SLOWNESS, check=False,
+                                 env={"CREMA_PORT": str(parent.port), "CREMA_USER": "nobody", "CREMA_PASSWORD": "x"})
+        self.assertIn(f"crema: 127.0.0.1:{parent.port} does not take the password", refused.stderr)
         os.kill(pids[0], signal.SIGKILL)
         parent.wait_log(f"n1 (pid {pids[0]}) was killed by signal 9. To start it again: crema serve --port {parent.port}")
         parent.port += 1
