@@ -56,6 +56,16 @@ std::string waiting_of(const json& job) {
   return blocked.empty() ? text : text + (text.empty() ? "" : "; ") + blocked;
 }
 
+/// "copying to n4", if the job only waits for its copies and no member stalls it. Otherwise empty.
+std::string copying_of(const json& job) {
+  constexpr std::string_view copied = "to be copied";
+  auto why = text_in(job, "waits_for");
+  auto at = why.find(copied);
+  if (at == std::string::npos || !text_in(job, "blocked").empty())
+    return "";
+  return "copying " + why.substr(0, at) + why.substr(std::min(at + copied.size() + 1, why.size()));
+}
+
 /// "[######------------------]  25 %  250 of 1000 keys copied, about 1 MiB of 4 MiB"
 std::string copied_of(const json& sharding) {
   auto bytes = number_in(sharding, "bytes"), copied = number_in(sharding, "bytes_copied");
@@ -276,7 +286,10 @@ std::string format_job(const json& topology) {
     text += progress_bar(number_in(job, "vnodes_got"), to_get) + "  ";
   if (!done.empty())
     text += done + pace_of(job) + "\n";
-  if (auto waiting = waiting_of(job); !waiting.empty())
+  if (auto copying = copying_of(job); !copying.empty())
+    text +=
+        harmless(copying) + "\neach node takes at most sync.mb_per_s_max, and less while the copy slows clients down\n";
+  else if (auto waiting = waiting_of(job); !waiting.empty())
     text += harmless(waiting) + "\n";
   return text + sharding;
 }
@@ -336,8 +349,8 @@ std::string format_progress(const json& topology) {
   if (auto done = done_of(job); !done.empty())
     text += (to_get > 0 ? "  " : ": ") + done;
   text += pace_of(job);
-  auto waiting = waiting_of(job);
-  return harmless(text + (waiting.empty() ? "" : "; " + waiting));
+  auto doing = copying_of(job).empty() ? waiting_of(job) : copying_of(job);
+  return harmless(text + (doing.empty() ? "" : "; " + doing));
 }
 
 } // namespace crema::cli

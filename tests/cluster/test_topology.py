@@ -556,7 +556,8 @@ class Topology(ClusterCase):
         self.assertRegex(shown, r"about [0-9.]+ MiB to copy, \d+ (s|min)[ 0-9s]* at the least: each node takes at most 1.0 MiB/s")
         self.assertRegex(shown, r"n4 +n[123] +\d+ +[0-9.]+ [KM]iB\n")
         self.ctl(cluster["n1"], "commit")
-        wait_until(lambda: re.search(r"\d+ of 96 vnodes copied, about [0-9.]+ .iB of [0-9.]+ MiB, [0-9.]+ vnodes/s, about .* left\n",
+        wait_until(lambda: re.search(r"\d+ of 96 vnodes copied, about [0-9.]+ .iB of [0-9.]+ MiB, [0-9.]+ vnodes/s, about .* left\n"
+                                     r"copying to n.*\n.*sync.mb_per_s_max",
                                      self.ctl(cluster["n1"], "jobs").stdout), CHANGE, "pace and time left are known", every=0.2)
         self.watch(cluster["n1"])
 
