@@ -60,6 +60,20 @@ int backup(const backup_options& options) {
   return options.list || options.check ? report_backups(options) : make_backup(options);
 }
 
+/// Turns a duration into seconds. A number without a unit is seconds already.
+CLI::Validator seconds_between(uint64_t min_s, uint64_t max_s, const std::string& range) {
+  auto convert = [=](std::string& text) -> std::string {
+    auto has_unit = text.find_first_not_of("+0123456789 ") != std::string::npos;
+    auto ms = parse_duration_ms(text.substr(text.rfind('+', 0) == 0 ? 1 : 0) + (has_unit ? "" : "s"));
+    if (!ms || *ms / 1000 < min_s || *ms / 1000 > max_s)
+      return "\"" + text + "\" is not a duration from " + range +
+             " (allowed: a number with s, m, h, d or w, as in 1h30m)";
+    text = std::to_string(*ms / 1000);
+    return "";
+  };
+  return {convert, ""};
+}
+
 } // namespace
 
 void add_backup_command(CLI::App& app, action& chosen) {
@@ -79,7 +93,12 @@ void add_backup_command(CLI::App& app, action& chosen) {
       ->allow_extra_args(false)
       ->delimiter(',');
   command->add_flag("--full", options->full, "Read and store all keys, and build on no earlier backup");
-  add_late_after_option(*command, options->late_after_s);
+  command
+      ->add_option(
+          "--late-after", options->late_after_s,
+          "Warn when the last complete backup is older, such as 90m or 8d; 0: never (default: as before, or 26h)")
+      ->transform(seconds_between(0, uint64_t{3650} * 86'400, "0 to 3650d"))
+      ->type_name("TIME");
   command->add_flag("--json", options->json, "Print the result as JSON");
   command->add_flag("--list", options->list, "Show what backups there are, and do nothing else");
   command->add_flag("--check", options->check, "Only verify the backup's checksums");
@@ -89,11 +108,8 @@ void add_backup_command(CLI::App& app, action& chosen) {
       ->excludes("--check")
       ->excludes("--keep");
   command->add_option("--every", options->every_s, "With --follow: the time between two backups (default: 5s)")
-      ->transform([](const std::string& text) {
-        auto ms = parse_duration_ms(text);
-        return ms && *ms % 1000 == 0 ? std::to_string(*ms / 1000) : text;
-      })
-      ->check(CLI::Range(1, 86'400))
+      ->transform(seconds_between(1, 86'400, "1s to 1d"))
+      ->type_name("TIME")
       ->needs("--follow");
   command
       ->add_option("--keep-for", options->keep_for,

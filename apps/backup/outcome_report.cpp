@@ -4,22 +4,9 @@
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
 
-#include <CLI/CLI.hpp>
-
 #include <iostream>
 
 namespace crema::cli {
-
-void add_late_after_option(CLI::App& command, std::optional<uint64_t>& late_after_s) {
-  const std::map<std::string, uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
-  command
-      .add_option(
-          "--late-after", late_after_s,
-          "Warn when the last complete backup is older, such as 90m or 8d; 0: never (default: as before, or 26h)")
-      ->transform(CLI::AsNumberWithUnit(units).description(""))
-      ->check(CLI::Range(uint64_t{0}, uint64_t{3650} * 86'400).description(""))
-      ->type_name("TIME");
-}
 
 void report_outcome(const std::vector<address>& nodes, const backup_point& x, std::optional<uint64_t> late_after_s) {
   std::vector<std::string> words{"KV.EVENTS", "BACKUP",

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "apps/backup/point.hpp"
-#include "apps/client/parser_fwd.hpp"
 #include "config/address.hpp"
 
 #include <cstdint>
@@ -10,9 +9,6 @@
 #include <vector>
 
 namespace crema::cli {
-
-/// Adds --late-after.
-void add_late_after_option(CLI::App& command, std::optional<uint64_t>& late_after_s);
 
 /// Prints a note if the nodes refuse the report. The backup does not depend on it. @param nodes empty: nodes_to_ask().
 void report_outcome(const std::vector<config::address>& nodes, const backup_point& x,
