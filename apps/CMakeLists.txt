@@ -26,7 +26,7 @@ add_library(crema_apps STATIC ${unit_tested})
 target_link_libraries(crema_apps PUBLIC crema_gateway)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp backup/target/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp
-  node/*.cpp serve/*.cpp serve/redis/*.cpp transfer/*.cpp)
+  node/*.cpp serve/*.cpp serve/redis/*.cpp transfer/*.cpp usage/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp ${unit_tested})
 crema_program(crema ${sources})
 target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway CURL::libcurl ${ZSTD_LIBRARY})

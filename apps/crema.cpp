@@ -1,5 +1,10 @@
 // crema: the one binary. Each family of subcommands has a file of its own; run_node.cpp is the node itself.
 #include "apps/commands.hpp"
+#include "apps/usage/command_line.hpp"
+#include "apps/usage/completion.hpp"
+#include "apps/usage/help.hpp"
+#include "apps/usage/option_facts.hpp"
+#include "apps/usage/usage_error.hpp"
 #include "gateway/wire/command_table.hpp"
 
 #include <CLI/CLI.hpp>
@@ -13,29 +18,36 @@ namespace {
 
 using namespace crema::cli;
 
-/// The line named no command, or one that the parser does not know, which it counts as none; or an option is missing.
-int explain_missing(CLI::App& app, const CLI::RequiredError& error) {
-  CLI::App* at = &app;
-  std::string words = app.get_name();
-  for (; !at->get_subcommands().empty(); words += " " + at->get_name())
-    at = at->get_subcommands().front();
-  if (at->get_subcommands([](CLI::App*) { return true; }).empty())
-    app.exit(error);
-  else if (auto unknown = app.remaining(true); !unknown.empty())
-    std::cerr << "crema: unknown command \"" << unknown.front() << "\"; '" << words << " --help' lists the commands\n";
-  else
-    std::cerr << app.help(); // Of the deepest command that was named.
-  return exit_usage;
+/// Parses the line, which sets `chosen`, and runs that.
+int run_line(CLI::App& app, const command_line& line, const action& chosen) {
+  if (line.unknown)
+    return misused(explain_unknown_word(*line.command, *line.unknown));
+  try {
+    std::vector<std::string> words{line.arguments.rbegin(), line.arguments.rend()}; // CLI11 takes them in reverse.
+    words.insert(words.end(), line.head.rbegin(), line.head.rend());
+    app.parse(words);
+  } catch (const CLI::CallForHelp&) {
+    std::cout << help_of(*line.command);
+    return exit_ok;
+  } catch (const CLI::CallForVersion& version) {
+    return app.exit(version);
+  } catch (const CLI::ParseError& error) {
+    if (commands_of(*line.command).empty())
+      return misused(explain_parse_error(*line.command, error.what()));
+    std::cerr << help_of(*line.command); // The command is missing.
+    return exit_usage;
+  }
+  return chosen();
 }
 
 int parse_and_run(int argc, char** argv) {
   CLI::App app{"crema: a distributed key-value store", "crema"};
-  app.set_version_flag("--version", "crema " CREMA_VERSION);
+  app.set_version_flag("--version", "crema " CREMA_VERSION)->description("Print the version");
   app.require_subcommand(1);
   app.footer(
       "Example:\n  crema cluster up config/three-nodes.json && crema put greeting hello && crema get greeting\n\n"
       "Exit codes: 0 done, 1 failed or key not found, 2 wrong usage or configuration.\n"
-      "'crema COMMAND --help' describes a command.");
+      "'crema help COMMAND' describes a command.");
   action chosen;
   add_serve_command(app, chosen);
   add_node_command(app, chosen);
@@ -68,17 +80,14 @@ int parse_and_run(int argc, char** argv) {
       return exit_ok;
     };
   });
+  add_shorthands(app);
 
-  try {
-    auto words = with_redis_flags_regrouped(app, {argv + std::min(argc, 1), argv + argc});
-    app.parse(std::vector<std::string>{words.rbegin(), words.rend()}); // CLI11 takes them in reverse order.
-  } catch (const CLI::RequiredError& error) {
-    return explain_missing(app, error);
-  } catch (const CLI::ParseError& error) {
-    // Help and version are "errors" with code 0.
-    return app.exit(error) == 0 ? exit_ok : exit_usage;
+  std::vector<std::string> words{argv + std::min(argc, 1), argv + argc};
+  if (!words.empty() && words.front() == "__complete") {
+    std::cout << completions_of(app, {words.begin() + 1, words.end()});
+    return exit_ok;
   }
-  return chosen();
+  return run_line(app, read_command_line(app, with_redis_flags_regrouped(app, std::move(words))), chosen);
 }
 
 } // namespace

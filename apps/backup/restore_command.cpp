@@ -60,7 +60,7 @@ void add_restore_command(CLI::App& app, action& chosen) {
           "A time, such as 14:02 or '10 minutes ago', or the number of a backup from crema backup --list (default: the "
           "newest)")
       ->type_name("TIME|NUMBER");
-  command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket");
+  command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket")->type_name("BUCKET");
   command->add_flag("--overwrite", options->overwrite,
                     "Also into buckets that have keys: those that the backup has are replaced, others stay");
   command

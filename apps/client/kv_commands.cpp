@@ -167,9 +167,12 @@ void add_common(CLI::App& command, kv_options& options) {
 
 /// @param letter "r" or "w".
 void add_quorum_options(CLI::App& command, kv_options& options, const std::string& letter) {
-  auto help = "Replicas that must answer: all, quorum, local, one or a number (default: the bucket's " + letter + ")";
-  command.add_option("-" + letter, options.quorum, help)->check(check_quorum);
+  constexpr const char* values = "all|quorum|local|one|NUMBER";
+  command.add_option("-" + letter, options.quorum, "Replicas that must answer (default: the bucket's " + letter + ")")
+      ->type_name(values)
+      ->check(check_quorum);
   command.add_option("--p" + letter, options.owners, "How many of them must be owners, not fallbacks")
+      ->type_name(values)
       ->check(check_quorum);
 }
 

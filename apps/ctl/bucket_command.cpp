@@ -161,7 +161,7 @@ std::optional<agreed_change> change_at_once(const ctl_options& options, const st
 
 void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
   auto* command = add("bucket", "Create, set, shard, drop or list buckets, while the cluster runs", bucket);
-  command->add_option("ORDER", options->order, "create, set, shard, drop or list")
+  command->add_option("ORDER", options->order, "What to do")
       ->required()
       ->check(CLI::IsMember({"create", "set", "shard", "drop", "list"}));
   command->add_option("NAME", options->changes, "Name or db of the bucket, then its settings: FIELD=VALUE ...");

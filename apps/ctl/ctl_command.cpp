@@ -317,16 +317,18 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
   auto* scrub = add("repair", "Compare the data of all replicas, and repair any differences", repair);
   scrub->add_option("--bucket", options->bucket, "Only this bucket (name or db)");
   scrub->add_option("--partition", options->partition, "Only this partition");
-  auto* orders = scrub->add_option_group("orders");
+  std::vector<CLI::Option*> orders;
   auto order = [&](const char* flag, const char* word, const char* what) {
-    orders->add_flag_callback(
+    auto* added = scrub->add_flag_callback(
         flag, [options, word] { options->order = word; }, what);
+    for (auto* other : orders)
+      added->excludes(other);
+    orders.push_back(added);
   };
   order("--status", "status", "Show the progress");
   order("--pause", "pause", "Pause the repair");
   order("--resume", "resume", "Resume a paused repair");
   order("--cancel", "cancel", "Cancel the repair");
-  orders->require_option(0, 1);
   scrub->footer(
       "The exit code is 1 if a member is unreachable, or if a vnode was not compared with all of its replicas.\nThe "
       "repair continues on the nodes if this command is interrupted.\nExample:\n  crema ctl repair --bucket "

@@ -340,7 +340,10 @@ int show_plan(const ctl_options& options, const std::string& changes) {
 
 void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
   auto* planning = add("plan", "Preview a membership change without applying it", plan);
-  planning->add_option("CHANGE", options->changes, "The change; separate several with +")->required();
+  auto first_word = [](const std::string& usage) { return usage.substr(0, usage.find(' ')); };
+  planning->add_option("CHANGE", options->changes, "The change; separate several with +")
+      ->type_name(joined(config::topology_change_usages(), "|", first_word))
+      ->required();
   std::string changes = "Changes:\n";
   for (const auto& usage : config::topology_change_usages())
     changes += "  " + usage + "\n";
@@ -355,7 +358,9 @@ void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl
                      "runs in the background and survives restarts.\nExample:\n  crema ctl plan leave n4 && "
                      "crema ctl commit && crema ctl jobs --watch");
   auto* forcing = add("force-epoch", "Recover from the permanent loss of a majority of the members", force_epoch);
-  forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]... (the lost members), or new-disks")->required();
+  forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]... (the lost members), or new-disks")
+      ->type_name("remove|new-disks")
+      ->required();
   forcing->add_flag("--yes", options->yes, "Do not ask for confirmation");
   forcing->footer(
       "Use it only if a majority is permanently lost; otherwise `plan remove` and `commit` lose less. Shows the data "

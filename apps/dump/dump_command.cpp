@@ -379,7 +379,9 @@ void add_dump_command(CLI::App& app, action& chosen) {
   auto* command =
       app.add_subcommand("dump", "Write all keys with their values, as JSON lines, commands or an RDB file");
   add_transfer_options(*command, *options, "Name or db of the bucket (default: the db in the URL, or all buckets)");
-  command->add_option("--match", options->match, "Only keys that fit this pattern, as in SCAN")->capture_default_str();
+  command->add_option("--match", options->match, "Only keys that fit this pattern, as in SCAN")
+      ->type_name("PATTERN")
+      ->capture_default_str();
   command->add_option("--group", options->group, "Only the partitions of this replica group");
   command->add_flag("--reachable", options->reachable,
                     "Leave out the partitions that cannot be read now, and name them");

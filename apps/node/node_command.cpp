@@ -126,6 +126,7 @@ void add_node_command(CLI::App& app, action& chosen) {
                    "Join a running cluster through the member at HOST:PEER_PORT. The file needs only the cluster's "
                    "name and this node's section. The node waits for `crema ctl plan join NAME` and `crema ctl "
                    "commit`. The option may be kept for later starts")
+      ->type_name("HOST:PEER_PORT")
       ->needs(file);
   command->add_option("--recovery-password-file", options->recovery_file,
                       "Enable the user crema-recovery on this node, with all rights and the password in this file");

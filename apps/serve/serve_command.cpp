@@ -354,21 +354,22 @@ void add_serve_command(CLI::App& app, action& chosen) {
   add("sentinel-port", "PORT", "The port for Sentinel clients, or 0 (default: --port plus 20000, if that is free)");
   add("http-port", "PORT", "The port for HTTP (default: --port plus 2011, so 8390)");
   add("http-bind", "ADDRESS", "The address on which HTTP listens, or * for all of IPv4 and IPv6 (default: 127.0.0.1)");
-  add("protected-mode", "WORD", "With no, other machines are served without a password (default: yes)");
-  add("cluster-enabled", "WORD", "With no, all nodes look like one Redis server to clients (default: yes)");
-  add("cluster-clients", "WORD",
+  add("protected-mode", "yes|no", "With no, other machines are served without a password (default: yes)");
+  add("cluster-enabled", "yes|no", "With no, all nodes look like one Redis server to clients (default: yes)");
+  add("cluster-clients", "one_master|owners",
       "With owners, slots and sharded primaries are spread over all nodes (default: one_master)");
   add("config", "FILE", "Further settings, such as tls and storage: a configuration file without nodes and buckets");
   add("recovery-password-file", "FILE",
       "Enable the user crema-recovery here, with all rights and the password in this file");
   command->add_flag("--check", given->check_only, "Only run the checks of a start, and write nothing");
-  add("skip-unsupported", "WORD", "With yes, the first start lists and leaves out Redis' data that crema cannot hold");
+  add("skip-unsupported", "yes|no",
+      "With yes, the first start lists and leaves out Redis' data that crema cannot hold");
   add("redis-dir", "DIR", "Set by --nodes: the directory that Redis would use")->group("");
   add("local-nodes", "COUNT", "Set by --nodes for the processes that it starts")->group("");
   command->footer("Every option can also be set in the environment: CREMA_PORT, CREMA_SECRET_FILE and so on.\n"
                   "Each db is a strong bucket. Copies rise to three as nodes join, and three nodes survive the loss of "
                   "one.\nExamples:\n  crema serve\n  crema serve /etc/redis/redis.conf --maxclients 500\n"
-                  "  crema serve --requirepass PASSWORD --secret SECRET --join a,b,c    # on the machines a, b and c\n"
+                  "  crema serve --requirepass PASSWORD --secret SECRET --join a,b,c   # on the machines a, b and c\n"
                   "  crema serve --nodes 3");
   command->callback([given, &chosen] { chosen = [given] { return serving::run_serve(*given); }; });
 }

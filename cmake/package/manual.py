@@ -17,10 +17,8 @@ import sys
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "crema.1"
 MARKS = re.compile(r'(\.\\" Generated[^\n]*\n).*(\.\\" End of what is generated\.\n)', re.DOTALL)
-TEXT_COLUMN = 30  # Of the parser's help; a longer left side has a line of its own.
-# Options of which only one may be given are a group; what they are is indented further.
-GROUP = re.compile(r"^\[Option Group: .*\n(?: {2,3}(?! ).*\n)*?  options:\n((?: {4}.*\n)+)", re.MULTILINE | re.IGNORECASE)
-RELATIONS = re.compile(r" (Needs|Excludes):.*")  # The parser names related options after the argument and the default.
+# An entry of a help page (apps/usage/help.cpp). Its text follows two spaces or a line break, and may continue on indented lines.
+ENTRY = re.compile(r"^  (\S+(?: \S+)*)(.*(?:\n   .*)*)", re.MULTILINE)
 COMMON_MIN = 4  # An option that so many commands have is described once.
 
 
@@ -29,55 +27,36 @@ class Command:
     words: str  # "crema ctl status"
     summary: str
     arguments: str = ""  # "KEY VALUE"
-    options: dict[str, str] = dataclasses.field(default_factory=dict)  # "--dir TEXT" -> what it is for
-    commands: list[str] = dataclasses.field(default_factory=list)
+    options: dict[str, str] = dataclasses.field(default_factory=dict)  # "--dir DIR" -> what it is for
+    commands: dict[str, str] = dataclasses.field(default_factory=dict)  # "status" -> its summary
 
 
-def entries(section: list[str]) -> dict[str, str]:
+def entries(section: str) -> dict[str, str]:
     """The left side of each entry -> the text at its right."""
-    found: dict[str, str] = {}
-    left = ""
-    for line in section:
-        left = line[:TEXT_COLUMN].strip() if line[TEXT_COLUMN - 1:TEXT_COLUMN] in ("", " ") else line.strip()
-        if left:
-            found[left] = line[TEXT_COLUMN:] if line[TEXT_COLUMN - 1:TEXT_COLUMN] == " " else ""
-        else:
-            last = next(reversed(found))
-            found[last] = f"{found[last]} {line.strip()}".strip()
-    return found
+    return {name: " ".join(text.split()) for name, text in ENTRY.findall(section)}
 
 
-def option(left: str) -> tuple[str, str]:
-    """"--timeout UINT:INT in [1 - 3600]=30" -> ("--timeout UINT", "30"); releases of the parser write defaults in two ways."""
-    parsed = re.match(r"((?:-\w, *)?-[\w-]+) ?(HOST:PORT\S*|[A-Z]*)(.*)", RELATIONS.sub("", left))
-    assert parsed, f"no option: {left}"
-    default = re.search(r"(?:=|(?<= )\[)([^\s\[\]]+)\]?$", parsed[3])
-    return f"{re.sub(', *', ', ', parsed[1])} {parsed[2]}".strip(), default[1] if default else ""
-
-
-def ask(binary: str, words: list[str]) -> Command:
-    said = subprocess.run([binary, *words, "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    command = Command(" ".join(["crema", *words]), said.split("\n", 1)[0])
-    if usage := re.search(r"^Usage: .*\[OPTIONS\] ?(.*)$", said, re.MULTILINE):
-        command.arguments = usage[1]
-    for paragraph in GROUP.sub(lambda group: re.sub("^  ", "", group[1], flags=re.MULTILINE), said).split("\n\n"):
-        title, *section = paragraph.splitlines()
-        if title.lower() == "options:":
-            for left, text in entries(section).items():
-                name, default = option(left)
-                command.options[name] = text + (f" (default: {default})" if default else "")
-        elif title.lower() == "subcommands:":
-            command.commands = list(entries(section))
-    command.options.pop("-h, --help", None)
+def read_help(words: str, summary: str, said: str) -> Command:
+    """The sections before the options list commands or arguments, and what follows the options is prose."""
+    command = Command(words, summary)
+    usage = re.search(rf"^Usage: {words} (COMMAND )?\[OPTIONS\] ?(.*)$", said, re.MULTILINE)
+    if not usage:  # A shorthand prints the help of the command that it stands for.
+        return command
+    before, after = said[usage.end():].split("\nOptions:\n", 1)
+    command.arguments = usage[2]
+    command.commands = entries(before) if usage[1] else {}
+    command.options = entries(after.split("\n\n", 1)[0])
+    del command.options["-h, --help"]
     return command
 
 
-def ask_all(binary: str, words: list[str]) -> list[Command]:
+def ask_all(binary: str, words: list[str], summary: str = "") -> list[Command]:
     """The command itself, and those below it."""
     if words == ["sim"]:  # The simulator would answer.
         return [Command("crema sim", "Run a simulated cluster. The simulator is part of the source tree, and is not installed")]
-    command = ask(binary, words)
-    return [command, *(found for word in command.commands for found in ask_all(binary, [*words, word]))]
+    said = subprocess.run([binary, *words, "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    command = read_help(" ".join(["crema", *words]), summary, said)
+    return [command, *(found for word, text in command.commands.items() for found in ask_all(binary, [*words, word], text))]
 
 
 def escape(text: str) -> str:

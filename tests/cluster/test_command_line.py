@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -46,6 +47,57 @@ class CommandLine(ClusterCase):
             command = pathlib.Path(f"/proc/{pid}/cmdline")
             if command.exists() and str(directory.parent).encode() in command.read_bytes():
                 os.kill(pid, signal.SIGKILL)
+
+
+class Usage(CommandLine):
+    def said(self, *words, code=0):
+        return self.crema(self.directory(), *words, code=code)
+
+    def test_a_typo_gets_a_suggestion(self):
+        for line, guess in [("bakcup", "backup"), ("ctl stauts", "status"), ("ctl --json stauts", "status"), ("help ctl rnig", "ring"),
+                            ("jobs", "ctl jobs"), ("get k --adress a:1", "--address"), ("put --adress=a:1", "--address"),
+                            ("ctl --adress a:1 status", "--address"), ("ctl bucket craete b", "create"), ("dump --format jsno", "json")]:
+            self.assertIn(f'did you mean "{guess}"?', self.said(*line.split(), code=2), line)
+        for line in ["zzzzzz", "get k -x", "get k --zzzzzz=hunter2"]:
+            self.assertNotRegex(self.said(*line.split(), code=2), "did you mean|hunter2")
+
+    def test_help_is_a_command_too(self):
+        for words in [(), ("ctl",), ("ctl", "plan"), ("put",), ("status",)]:
+            self.assertEqual(self.said("help", *words), self.said(*words, "--help"))
+
+    def test_every_help_page_fits_100_columns_and_has_no_notation_of_the_parser(self):
+        pages: list[tuple[str, ...]] = [()]
+        for words in pages:
+            page = self.said("help", *words)
+            self.assertNotRegex(page, r"\bU?INT\b|\bTEXT\b|REQUIRED|Needs:|Excludes:|Env:|Option Group")
+            self.assertEqual([line for line in page.splitlines() if len(line) > 100 and not line.startswith("  crema ")], [])
+            if " COMMAND [OPTIONS]" in page:
+                pages += [(*words, x) for x in re.findall(r"^  ([a-z][a-z-]*)  ", page, re.MULTILINE) if x not in ("help", "sim")]
+        self.assertIn(("ctl", "force-epoch"), pages)
+        self.assertNotIn("Other commands", self.said("help", "ctl"), "each command of ctl has a group")
+
+    def test_help_keeps_the_facts_of_an_option(self):
+        page = " ".join(self.said("help", "dump").split())
+        for fact in ["--cert FILE The client certificate (environment: CREMA_CERT; needs --cacert and --key)",
+                     "(default: 30; allowed: 1 to 86400)", "(default: json; allowed: json, resp, rdb, rdb-valkey)", "(not with --follow)"]:
+            self.assertIn(fact, page)
+
+    def test_shorthands_and_options_before_the_command(self):
+        node = self.cluster(1)["n1"]
+        there = ("--address", f"{node.host}:{node.port}")
+        self.said("set", "help", "status", *there)
+        self.assertEqual(self.said(*there, "get", "help"), "status\n")
+        for words in [("status", *there, "--json"), ("ctl", *there, "status", "--json"), ("ctl", "--json", *there, "status")]:
+            self.assertEqual(json.loads(self.said(*words))["node"], "n1")
+
+    def test_a_repair_takes_one_order(self):
+        self.assertIn("--pause", self.said("ctl", "repair", "--pause", "--cancel", code=2))
+
+    def test_the_durations_of_a_backup_have_one_syntax(self):
+        for text in ["0", "90", "90m", "8D", "8 d", "+5m", "1h30m", "2 weeks"]:
+            self.said("backup", "--late-after", text, "--help")
+        for option, text in [("--late-after", "1h30"), ("--late-after", "3651d"), ("--every", "0"), ("--every", "soon")]:
+            self.assertIn("is not a duration", self.said("backup", "saved", "--follow", option, text, code=2))
 
 
 class Addresses(CommandLine):

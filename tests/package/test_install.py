@@ -12,6 +12,7 @@ BUILD = pathlib.Path(os.environ.get("CREMA_BUILD", ROOT / "build/release"))
 CMAKE = os.environ.get("CREMA_CMAKE", "cmake")
 COMPLETE = """
 source "$1"; shift
+compopt() { echo FILES; }
 COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=()
 _crema
 printf '%s\\n' "${COMPREPLY[@]}"
@@ -97,8 +98,21 @@ class Install(unittest.TestCase):
             self.assertIn(last, self.complete(*family, ""))
             options = re.findall(r"^\.B (?:-\w, )?(-[\w-]+)", text, re.MULTILINE) + re.findall(r"^Also (.*)\.$", text, re.MULTILINE)
             named = {option for entry in options for option in entry.split(", ")}
-            if command != "sim":
+            if command not in ("sim", "help", "status", "set"):
                 self.assertEqual(self.complete(*family, last, "-"), named | {"--help"}, command)
+
+    def test_the_completion_offers_files_only_for_a_path(self):
+        for words in [("load", ""), ("ctl", "apply", ""), ("get", "--cacert", ""), ("import", "a.rdb", ""), ("dump", "--output", "=")]:
+            self.assertEqual(self.complete(*words), {"FILES"}, words)
+        for words in [("get", ""), ("ctl", "drain", ""), ("get", "--address", ""), ("load", "a.jsonl", ""), ("ctl", "bucket", "set", "")]:
+            self.assertEqual(self.complete(*words), set(), words)
+
+    def test_the_completion_offers_the_words_of_an_argument(self):
+        for words, offered in [(("ctl", "bucket", "s"), {"set", "shard"}), (("ctl", "plan", "le"), {"leave"}),
+                               (("ctl", "plan", "leave", "n1", "+", "j"), {"join"}), (("ctl", "events", "--kind", "fl"), {"flush"}),
+                               (("dump", "--format", "=", "rd"), {"rdb", "rdb-valkey"}), (("serve", "--protected-mode", ""), {"yes", "no"}),
+                               (("ctl", "--address", "a", ":", "1", "bucket", "c"), {"create"}), (("help", "ctl", "st"), {"status"})]:
+            self.assertEqual(self.complete(*words), offered, words)
 
 
 if __name__ == "__main__":
