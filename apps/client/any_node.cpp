@@ -138,7 +138,8 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
 
 void node_search::give_up(const std::string& refusal) {
   auto why = without_code(refusal);
-  if (why_.find(why) == std::string::npos)
+  auto login = why.find(" does not take the password"); // All nodes have the same users, so one of them says it.
+  if (why_.find(why.substr(login == std::string::npos ? 0 : login)) == std::string::npos)
     why_ += (why_.empty() ? "" : "; ") + why;
 }
 

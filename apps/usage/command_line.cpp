@@ -60,7 +60,7 @@ command_line read_command_line(const CLI::App& app, std::vector<std::string> wor
     } else if (const auto* below = command_named(*line.command, word)) {
       line.command = below;
       line.head.push_back(word);
-    } else if (word == "--" || (is_option_word(word) && line.command->get_option_no_throw(name) != nullptr)) {
+    } else if (is_option_word(word) && line.command->get_option_no_throw(name) != nullptr) {
       line.head.push_back(word);
     } else if (is_option_word(word) && !options_named(*line.command, name).empty()) {
       line.arguments.push_back(word);

@@ -330,6 +330,7 @@ class OnOneMachine(ClusterCase):
         refused = subprocess.run([BINARY, "status"], capture_output=True, text=True, timeout=60 * SLOWNESS, check=False,
                                  env={"CREMA_PORT": str(parent.port), "CREMA_USER": "nobody", "CREMA_PASSWORD": "x"})
         self.assertIn(f"crema: 127.0.0.1:{parent.port} does not take the password", refused.stderr)
+        self.assertEqual(refused.stderr.count("does not take"), 1)
         os.kill(pids[0], signal.SIGKILL)
         parent.wait_log(f"n1 (pid {pids[0]}) was killed by signal 9. To start it again: crema serve --port {parent.port}")
         parent.port += 1
