@@ -1,4 +1,4 @@
-"""TLS between nodes and for clients, with certificates that `crema tls` makes (docs/guide/security.md)."""
+"""TLS between nodes and for clients, with certificates that `crema tls` makes (docs/guide/tls.md)."""
 
 import functools
 import json
