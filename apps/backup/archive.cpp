@@ -48,6 +48,8 @@ bool archive::open(const std::string& place, use what) {
   return check(opened) && reload() && (what == use::read || check(remove_leftovers()));
 }
 
+std::string archive::manifest_of(uint64_t number) { return folder_of(number) + "/" + manifest_name; }
+
 bool archive::reload() { return check(load()); }
 
 bool archive::reload(uint64_t number) {

@@ -48,6 +48,7 @@ public:
   /// @param after the chain begins behind this backup, unless a later one is whole.
   bucket_chain chain_of(const backup_point& point, const std::string& bucket, uint64_t after = 0);
 
+  static std::string manifest_of(uint64_t number);
   uint64_t next_number() const { return last_ + 1; }
   /// Makes the folder, or replaces what it says there. @param x that of next_number(), or one that is there.
   bool save(const backup_point& x);

@@ -1,6 +1,7 @@
 #include "apps/backup/backup_follower.hpp"
 
 #include "apps/backup/backup_report.hpp"
+#include "apps/backup/damage_patrol.hpp"
 #include "apps/backup/outcome_report.hpp"
 #include "apps/backup/point_tiers.hpp"
 #include "apps/backup/rebasing.hpp"
@@ -28,12 +29,19 @@ public:
   }
 
   int run() {
-    if (auto ready = check_feeds(); !ready)
-      return failed(ready.error().text);
     if (!open())
       return failed(backups_.error());
+    // A restart must not end the backups of all buckets because one has got keys without a feed.
+    auto has_followed = any_of(backups_.points(), [](const backup_point& x) { return x.tier != 0; });
+    if (auto ready = has_followed ? result<void>{} : check_feeds(); !ready)
+      return failed(ready.error().text);
     for (auto is_first = true; !interrupted(); is_first = false) {
       auto due = clock::now() + std::chrono::seconds{o_.every_s};
+      if (auto damage = patrol_.visit(backups_); !damage.empty()) {
+        std::cerr << moment_in_words(ms_since_1970()) << ": " << damage << ", so all files are verified again\n";
+        if (!open_again())
+          break;
+      }
       backup_summary summary;
       backup_run{of_point_, backups_, *check_, summary}.run();
       const auto& point = summary.point;
@@ -43,10 +51,10 @@ public:
         break;
       tell(summary);
       // A run that has stopped may have lost its lock, or left files behind.
-      if (point.number != 0 && !(point.complete ? backups_.reload(point.number) : open()))
-        return failed(backups_.error());
-      if (point.complete)
+      if (point.complete && backups_.reload(point.number))
         after_point(point);
+      else if (point.number != 0 && !open_again())
+        break;
       while (!interrupted() && clock::now() < due)
         std::this_thread::sleep_for(std::chrono::milliseconds{20});
     }
@@ -71,6 +79,15 @@ private:
   bool open() {
     check_.emplace(backups_, true);
     return backups_.open(o_.directory, archive::use::write);
+  }
+
+  /// Waits for a place that is out of reach. The cluster's status shows the backup as late meanwhile.
+  /// @returns false if it is interrupted.
+  bool open_again() {
+    for (std::string told; !interrupted() && !open(); std::this_thread::sleep_for(std::chrono::seconds{1}))
+      if (std::exchange(told, backups_.error()) != backups_.error())
+        std::cerr << moment_in_words(ms_since_1970()) << ": " << harmless(told) << "; trying again\n";
+    return !interrupted();
   }
 
   std::vector<tiered_point> tiers() const {
@@ -157,6 +174,7 @@ private:
   tier_ages ages_;
   archive backups_;
   std::optional<damage_check> check_;
+  damage_patrol patrol_;
   std::vector<std::string> problems_;
   std::string reported_state_;
   clock::time_point report_due_;

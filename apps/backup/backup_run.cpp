@@ -338,7 +338,7 @@ bool backup_run::read_bucket(size_t number, const method& how, bucket_saver& sav
   }
   // The cursor from before the scan serves the next run, if the scan has read all members that the cursor stands for.
   auto before =
-      scan.bucket().has_feed && !scan.bucket().strong ? read_feed(nodes_, "$", {"COUNT", "0"}) : fail("no feed");
+      scan.bucket().has_feed() && !scan.bucket().strong ? read_feed(nodes_, "$", {"COUNT", "0"}) : fail("no feed");
   auto whole = saver.save_key_by_key(scan);
   covered = scan.covered();
   if (before && covered.gap.empty() &&

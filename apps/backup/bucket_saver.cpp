@@ -181,7 +181,7 @@ bool bucket_saver::ask_versions(bucket_scan& scan) {
 bool bucket_saver::save_by_scan(bucket_scan& scan, const looked_at& x) {
   auto found = scan_collection(scan, x.key);
   if (!found) {
-    if (is_cluster_lost(found.error()))
+    if (is_cluster_lost(found.error()) || scan.has_lost_owner())
       fail(found.error().text);
     else
       could_not_read(x, found.error().text);

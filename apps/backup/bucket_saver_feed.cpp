@@ -204,8 +204,10 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
       page_ = {{x.key, unknown_version, true, true}};
       written_ = 0;
       scan.read_from(x.key, x.owner);
-      if (!read_changed(scan))
-        return false;
+      auto is_read = read_changed(scan);
+      setback_ = scan.has_lost_owner() ? setback::cursor_too_old : setback_;
+      if (!is_read || scan.has_lost_owner())
+        return fail("the owner of a large key cannot be read");
     }
     if (!goes_on() || !after_page_(1))
       return fail(out_.error());

@@ -395,8 +395,7 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->add_flag("--append", options->append, "Add to the file instead of writing it anew");
   command->add_flag("--follow", options->follow, "Write all keys, and then their changes and deletions until stopped")
       ->excludes("--cursor")
-      ->excludes("--group")
-      ->excludes("--reachable");
+      ->excludes("--group");
   command->add_option("--cursor-file", options->cursor_file, "With --follow: keep the place here, and resume from it")
       ->needs("--follow");
   command

@@ -6,6 +6,7 @@
 #include "apps/dump/text_output.hpp"
 #include "apps/transfer/feed_client.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "base/text.hpp"
 #include "config/json_reader.hpp"
 
 #include <fmt/format.h>
@@ -58,6 +59,7 @@ private:
     followed_place place;
     uint64_t awaited_bytes = 0, changes = 0;
     bool is_taken = false; ///< The reader has taken its lines, and `awaited_bytes` include a later one.
+    clock::time_point taken_at{};
   };
 
   result<void> begin() {
@@ -93,11 +95,15 @@ private:
           fmt::format("there is no bucket {} (there are: {})", config::quoted(o_.bucket), nodes_.bucket_names()));
     buckets_ = only != nullptr ? std::vector{*only} : nodes_.buckets();
     CREMA_CHECK(require_feeds(nodes_, buckets_, "--follow"));
-    erase_if(buckets_, [](const bucket_facts& b) { return !b.has_feed; });
+    erase_if(buckets_, [](const bucket_facts& b) { return !b.has_feed(); });
     for (const auto& followed : place_.cursors)
-      if (none_of(buckets_, [&](const bucket_facts& b) { return b.name == followed.first; }))
-        return fail(fmt::format("bucket {} was followed so far, and is now dropped, not chosen or without its feed{}",
+      if (nodes_.find_bucket(followed.first) == nullptr) { // Its cursor stays, and fits no later bucket of that name.
+        if (dropped_.insert(followed.first).second)
+          std::cerr << "warning: bucket " << followed.first << " has been dropped, and the copy keeps its keys\n";
+      } else if (none_of(buckets_, [&](const bucket_facts& b) { return b.name == followed.first; })) {
+        return fail(fmt::format("bucket {} was followed so far, and is now not chosen or without its feed{}",
                                 followed.first, how_to_begin_again()));
+      }
     for (const auto& b : buckets_)
       if (place_.cursors.count(b.name) == 0) {
         CREMA_TRY(auto first, read(b, "0", "0"));
@@ -119,61 +125,93 @@ private:
   result<feed_batch> read(const bucket_facts& b, const std::string& cursor, const std::string& count) {
     if (!nodes_.select(b.name))
       return lost();
-    auto batch = read_feed(nodes_, cursor, {"MATCH", o_.match, "COUNT", count});
+    command_words options{"MATCH", o_.match, "COUNT", count};
+    if (o_.reachable)
+      options.emplace_back("REACHABLE");
+    auto batch = read_feed(nodes_, cursor, options);
     if (batch || is_cluster_lost(batch.error()))
       return batch;
     return fail("bucket " + b.name + ": " + batch.error().text +
                 (batch.error().why == errc::behind ? how_to_begin_again() : ""));
   }
 
+  /// @returns true if the buckets have changed.
+  result<bool> choose_again() {
+    auto names = [this] { return joined(buckets_, " ", &bucket_facts::name); };
+    auto before = names();
+    auto status = nodes_.ask_status();
+    if (!status)
+      return lost();
+    nodes_.learn(*status);
+    CREMA_CHECK(choose_buckets());
+    return names() == before ? result<bool>{false} : store(stored_).map([] { return true; });
+  }
+
   result<void> follow() {
-    constexpr std::chrono::seconds choice_interval{10};
-    for (auto was_at_end = false;;) {
-      // A bucket may have been created, so the end is confirmed with the present ones.
-      if (was_at_end || clock::now() > chosen_at_ + choice_interval) {
-        auto before = buckets_.size();
-        auto status = nodes_.ask_status();
-        if (!status)
-          return lost();
-        nodes_.learn(*status);
-        CREMA_CHECK(choose_buckets());
-        if (was_at_end && buckets_.size() == before)
-          return {};
-        if (buckets_.size() != before)
-          CREMA_CHECK(store(stored_));
+    constexpr std::chrono::seconds choice_interval{10}, rest_max{10};
+    for (auto progress_at = clock::now();;) {
+      auto round = read_round();
+      auto is_at_end = round && o_.until_caught_up && round->state == "end";
+      // A failure may come from a dropped bucket, and the end must not miss a new one.
+      if ((!round && !is_cluster_lost(round.error())) || is_at_end || clock::now() > chosen_at_ + choice_interval) {
+        CREMA_TRY(auto has_changed, choose_again());
+        if (has_changed)
+          continue;
       }
-      CREMA_TRY(auto state, read_round());
+      if (!round)
+        return unexpected{round.error()};
+      if (is_at_end)
+        return {};
+      if (round->state != "waiting" || !(o_.until_caught_up || round->repeats))
+        progress_at = clock::now();
+      else if (clock::now() > progress_at + std::chrono::seconds{o_.patience_s})
+        return fail(
+            "cannot catch up: " + round->cause +
+            (round->repeats || o_.reachable ? "" : " (--reachable ends without the members that cannot be asked)"));
       if (!pending_ && !o_.cursor_file.empty() && clock::now() > stored_at_ + std::chrono::seconds{1})
         propose_place();
-      CREMA_CHECK(advance_stored_place());
-      was_at_end = o_.until_caught_up && state == "end";
-      if (state != "more" && !was_at_end)
+      CREMA_CHECK(advance_stored_place(true));
+      // A large key is read whole after each change, so busy ones get at most a tenth of the time.
+      auto rest = std::clamp<clock::duration>(9 * std::exchange(time_of_large_keys_, {}), pause, rest_max);
+      for (auto end = clock::now() + (o_.until_caught_up ? pause : rest);
+           round->state != "more" && clock::now() < end && !interrupted();)
         std::this_thread::sleep_for(pause);
     }
   }
 
-  /// Reads each bucket once. @returns the state of the one that is furthest from its end.
-  result<std::string> read_round() {
-    std::string state = "end", cause;
+  struct round_outcome {
+    std::string state = "end", cause; ///< Those of the bucket that is furthest from its end.
+    bool repeats = false;             ///< A batch has to be read again.
+  };
+
+  /// Reads each bucket once.
+  result<round_outcome> read_round() {
+    round_outcome round;
     uint64_t complete_ms = UINT64_MAX, lag_ms = 0, bytes_before = out_.bytes();
     for (const auto& b : buckets_) {
       CREMA_TRY(auto batch,
                 read(b, place_.cursors[b.name], o_.rate != 0 ? std::to_string(nodes_.page_keys()) : feed_batch_keys));
-      CREMA_CHECK(write_changes(b, batch.changes));
+      auto written = write_changes(b, batch.changes);
+      if (!written && written.error().why == errc::not_owner)
+        return round_outcome{"waiting", written.error().text, true};
+      CREMA_CHECK(written);
       place_.cursors[b.name] = std::move(batch.cursor);
       note_output_size();
       if (!nodes_.pace(batch.changes.size()))
         return lost();
-      state = state == "more" || batch.state == "end" ? state : batch.state;
-      cause = batch.cause.empty() ? cause : "bucket " + b.name + ": " + batch.cause;
+      round.state = round.state == "more" || batch.state == "end" ? round.state : batch.state;
+      round.cause = batch.cause.empty() ? round.cause : "bucket " + b.name + ": " + batch.cause;
       complete_ms = std::min(complete_ms, batch.complete_ms);
       lag_ms = std::max(lag_ms, batch.now_ms - std::min(batch.now_ms, batch.complete_ms));
+      for (const auto& name : batch.unread)
+        if (o_.reachable && unread_.insert(name).second)
+          std::cerr << "warning: " << harmless(name) << " cannot be asked, so writes that only it has are missing\n";
     }
     complete_ms_ = complete_ms;
     if (out_.bytes() != bytes_before)
       CREMA_CHECK(write_checkpoint());
-    show_lag(lag_ms, cause);
-    return state;
+    show_lag(lag_ms, round);
+    return round;
   }
 
   result<void> write_changes(const bucket_facts& b, std::vector<protocol::change>& changes) {
@@ -198,7 +236,9 @@ private:
         line.what = x.what == kind::gone ? record::kind::gone : record::kind::flush;
       write(std::move(line));
     }
+    auto began = clock::now();
     auto written = write_large_keys(b, large);
+    time_of_large_keys_ += clock::now() - began;
     text_.end_page();
     return written && !out_.end_page() ? fail(out_.error()) : written;
   }
@@ -223,7 +263,10 @@ private:
       bucket_scan scan{nodes_, b};
       for (const auto& key : keys)
         scan.read_from(key, owner);
-      if (!key_dumper{nodes_, scan, take, note_failure}.dump(std::move(keys)) || !error.empty())
+      auto is_dumped = key_dumper{nodes_, scan, take, note_failure}.dump(std::move(keys));
+      if (scan.has_lost_owner())
+        return fail(errc::not_owner, fmt::format("the large keys of {} cannot be read at {}", b.name, owner));
+      if (!is_dumped || !error.empty())
         return !out_.error().empty() ? fail(out_.error()) : !error.empty() ? fail(error) : lost();
     }
     for (const auto& key : absent)
@@ -232,8 +275,14 @@ private:
   }
 
   bool write(record&& x) {
-    if (x.values.size() > 1 && o_.format != "json" && !std::exchange(has_dropped_siblings_, true))
-      std::cerr << "warning: bucket " << x.bucket << " has siblings, of which RESP takes only the newest\n";
+    if (x.values.size() > 1 && o_.format != "json") { // No item follows when a sibling expires and another remains.
+      auto end_of = [](const stored_value& v) { return v.expires_at != 0 ? v.expires_at : UINT64_MAX; };
+      std::stable_sort(x.values.begin(), x.values.end(),
+                       [&](const auto& a, const auto& b) { return end_of(a) > end_of(b); });
+      if (!std::exchange(has_dropped_siblings_, true))
+        std::cerr << "warning: bucket " << x.bucket
+                  << " has siblings, of which RESP takes the newest that lasts longest\n";
+    }
     changes_ += !x.part || x.part->last ? 1 : 0;
     text_.write(std::move(x));
     return out_.error().empty();
@@ -267,10 +316,24 @@ private:
     pending_ = {place_, out_.bytes(), changes_, out_.is_file() || changes_ == delivered_changes_};
   }
 
-  result<void> advance_stored_place() {
+  /// redis-cli passes on what it reads without waiting for Redis, and whatever is on its way is lost if it is killed.
+  /// So its place counts only after more bytes than sockets hold, or after a time that the feed can afford.
+  bool may_be_on_its_way(const pending_place& x) const {
+    constexpr uint64_t socket_bytes_max = uint64_t{16} << 20;
+    uint64_t kept_s = 1200;
+    for (const auto& b : buckets_)
+      kept_s = std::min(kept_s, b.keep_changes_s);
+    return o_.format != "json" && !out_.is_file() && x.changes != delivered_changes_ &&
+           out_.taken_bytes() < x.awaited_bytes + socket_bytes_max &&
+           clock::now() < x.taken_at + std::chrono::seconds{kept_s / 4};
+  }
+
+  /// @param goes_on false if the output ends now. redis-cli then waits for all replies, and reports them.
+  result<void> advance_stored_place(bool goes_on) {
     if (!out_.check_reader())
       return fail(out_.error());
-    if (!pending_ || out_.taken_bytes() < pending_->awaited_bytes)
+    if (!pending_ || out_.taken_bytes() < pending_->awaited_bytes ||
+        (goes_on && pending_->is_taken && may_be_on_its_way(*pending_)))
       return {};
     if (std::exchange(pending_->is_taken, true)) {
       delivered_changes_ = pending_->changes;
@@ -278,6 +341,7 @@ private:
     }
     CREMA_CHECK(write_checkpoint());
     pending_->awaited_bytes = out_.bytes();
+    pending_->taken_at = clock::now();
     return {};
   }
 
@@ -293,21 +357,21 @@ private:
     for (propose_place(); pending_; std::this_thread::sleep_for(std::chrono::milliseconds{2})) {
       if (clock::now() > end || interrupted())
         return fail("the reader has not taken the last changes, so the next run repeats them");
-      CREMA_CHECK(advance_stored_place());
+      CREMA_CHECK(advance_stored_place(false));
     }
     return {};
   }
 
-  void show_lag(uint64_t lag_ms, const std::string& cause) {
+  void show_lag(uint64_t lag_ms, const round_outcome& round) {
     constexpr uint64_t usual_lag_ms = 1000;
     auto is_terminal = ::isatty(STDERR_FILENO) != 0 && (!o_.output.empty() || ::isatty(STDOUT_FILENO) == 0);
     if (o_.quiet || clock::now() < shown_at_ + std::chrono::seconds{is_terminal ? 1 : 10})
       return;
     shown_at_ = clock::now();
-    auto lag = complete_ms_ == 0 ? std::string{"still listing the keys"}
+    auto lag = complete_ms_ == 0 ? std::string{round.state == "more" ? "still listing the keys" : "waiting"}
                                  : fmt::format("lag {:.1f} s", static_cast<double>(lag_ms) / 1000);
     auto line = fmt::format("{} changes, {}{}", changes_, lag,
-                            cause.empty() || lag_ms < usual_lag_ms ? "" : "; " + harmless(cause));
+                            round.cause.empty() || lag_ms < usual_lag_ms ? "" : "; " + harmless(round.cause));
     shows_in_place_ = is_terminal;
     std::cerr << (is_terminal ? "\r\x1b[K" + line : line + "\n");
   }
@@ -321,6 +385,8 @@ private:
   std::optional<pending_place> pending_;
   uint64_t delivered_changes_ = 0, changes_ = 0, complete_ms_ = 0;
   clock::time_point chosen_at_, stored_at_, shown_at_;
+  clock::duration time_of_large_keys_{};
+  std::set<std::string> dropped_, unread_; // The buckets and members that have had their warning.
   bool shows_in_place_ = false, has_dropped_siblings_ = false;
 };
 

@@ -282,7 +282,8 @@ private:
     auto key = as_incoming(x);
     if (key.begins() && !(collections_.break_off() && nodes_.select(bucket->name)))
       return false;
-    auto fits = has_expired ? true : room_.admits(bucket->name, key);
+    // A followed cache gets each new key before it hears of the evicted one, so it has to evict by itself.
+    auto fits = has_expired || follows_ ? true : room_.admits(bucket->name, key);
     if (!fits)
       refusal_ = fits.error().text;
     if (!fits || !*fits) {

@@ -256,6 +256,10 @@ result<void> bucket_scan::read(const std::vector<request>& requests, const reply
     auto allowed = nodes_.ask({"KV.READFROM"});
     if (!allowed)
       return lost();
+    if (follows_feed_ && !is_unavailable(*allowed)) {
+      has_lost_owner_ = true;
+      return fail(errc::no_quorum, why);
+    }
     if (next > first) {
       progress_at = clock::now();
       has_given_up = false;

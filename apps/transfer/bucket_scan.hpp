@@ -52,7 +52,10 @@ public:
   /// Lets read() take a key that the change feed has named, from an owner that has its state.
   void read_from(const std::string& key, const std::string& owner) {
     sources_[partition_of(key)] = {"KV.READFROM", owner};
+    follows_feed_ = true;
   }
+  /// True if read() has failed at such an owner. Only the feed can name another one.
+  bool has_lost_owner() const { return has_lost_owner_; }
 
   const bucket_facts& bucket() const { return bucket_; }
   coverage covered() const;
@@ -87,7 +90,7 @@ private:
   scan_scope scope_;
   std::string cursor_, page_cursor_;
   bool asks_all_owners_;
-  bool accepts_gaps_ = false;
+  bool accepts_gaps_ = false, follows_feed_ = false, has_lost_owner_ = false;
   std::map<uint32_t, command_words> sources_; // The KV.READFROM of each partition of the page.
   std::map<std::string, std::chrono::steady_clock::time_point> awaited_until_; // By unread member.
   coverage covered_;

@@ -87,9 +87,9 @@ collection_part part_of(change& collection) {
 }
 
 result<void> require_feeds(pipeline& nodes, const std::vector<bucket_facts>& buckets, const std::string& what) {
-  auto has_none = none_of(buckets, [](const bucket_facts& b) { return b.has_feed; });
+  auto has_none = none_of(buckets, [](const bucket_facts& b) { return b.has_feed(); });
   for (const auto& b : buckets) {
-    if (b.has_feed)
+    if (b.has_feed())
       continue;
     auto found = has_none || !nodes.select(b.name) ? std::nullopt : nodes.ask({"RANDOMKEY"});
     if (!has_none && !found)

@@ -121,7 +121,7 @@ void pipeline::learn(const nlohmann::json& status) {
                         text_in(b, "mode") != "strong" && text_in(b, "conflict") == "siblings",
                         text_in(b, "mode") == "strong", false, text_in(b, "conflict") == "crdt"});
     read_partitions(b, partitions_, buckets_.back());
-    buckets_.back().has_feed = number_in(b, "keep_changes_s") != 0;
+    buckets_.back().keep_changes_s = number_in(b, "keep_changes_s");
     buckets_.back().evicts_expiring =
         number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").rfind("volatile-", 0) == 0;
     if (!buckets_.back().strong && text_in(b, "quorum") == "sloppy")

@@ -35,7 +35,9 @@ struct bucket_facts {
   /// The PR without which fallback nodes could answer a SCAN, and miss keys. 0: the bucket has no fallbacks. An older
   /// node takes the option for a syntax error, and lists only owners.
   uint64_t listing_owners = 0;
-  bool has_feed = false; ///< It has keep_changes_s.
+  uint64_t keep_changes_s = 0;
+
+  bool has_feed() const { return keep_changes_s != 0; }
 
   /// The number by which KV.SNAPSHOT knows the key's partition.
   std::string partition_of(std::string_view key) const;

@@ -134,9 +134,9 @@ verdict judge(const user& who, const command& spec, const arguments& args, bucke
   return nearest;
 }
 
-bool may_read_key(const user& who, bucket_ref bucket, std::string_view key) {
+bool may_read_key(const user& who, bucket_ref bucket, std::string_view key, const command* by) {
   return who.may_do_everything() || std::any_of(who.selectors.begin(), who.selectors.end(), [&](const selector& x) {
-           return has_bucket(x, bucket) && is_allowed(x, key, true, false);
+           return (by == nullptr || is_allowed(x, *by)) && has_bucket(x, bucket) && is_allowed(x, key, true, false);
          });
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/glob.hpp"
 #include "base/work_limit.hpp"
+#include "gateway/acl/rights.hpp"
 
 #include <xxhash.h>
 
@@ -35,13 +36,17 @@ result<feed_cursor> cursor_of(const environment& env, const protocol::bucket& bu
   return given;
 }
 
+failure feed_is_off(const protocol::bucket& bucket) {
+  return {errc::bad_request, "bucket '" + bucket.name + "' has no change feed: turn it on with `crema ctl bucket set " +
+                                 bucket.name + " keep_changes_s=3600`"};
+}
+
 } // namespace
 
 result<change_poll> change_poll::begin(const environment& env, const protocol::bucket& bucket, options wanted) {
   constexpr uint64_t endless_ms = uint64_t{1} << 40;
   if (!bucket.keeps_changes())
-    return fail("bucket '" + bucket.name + "' has no change feed: turn it on with `crema ctl bucket set " +
-                bucket.name + " keep_changes_s=3600`");
+    return unexpected{feed_is_off(bucket)};
   change_poll x;
   CREMA_TRY(x.told.cursor, cursor_of(env, bucket, wanted.cursor));
   if (std::exchange(x.told.cursor.is_reachable, wanted.reachable) && !wanted.reachable)
@@ -60,15 +65,20 @@ protocol::feed_query change_poll::next_query(const environment& env) {
   return {std::move(told.cursor), std::exchange(begins_now_, false), count_, env.cluster_ms()};
 }
 
-change_poll::next change_poll::take(protocol::feed_result found, const environment& env,
-                                    const std::function<bool(std::string_view)>& may_read) {
+change_poll::next change_poll::take(protocol::feed_result found, const environment& env, const acl::user& who,
+                                    const protocol::bucket& bucket) {
   told = std::move(found);
+  auto may_read = [&, by = find_command("kv.changes")](std::string_view key) {
+    return acl::may_read_key(who, bucket, key, by);
+  };
   auto has_matched = within_work_limit([&](work_meter& meter) {
     erase_if(told.changes, [&](const protocol::change& x) {
       return x.what != protocol::change::kind::flush &&
              !((pattern_ == "*" || protocol::glob_matches(pattern_, x.key, meter)) && may_read(x.key));
     });
   });
+  if (const auto* now = env.view().find_bucket(bucket.id); now != nullptr && !now->keeps_changes())
+    told.failed = feed_is_off(*now);
   if (!has_matched)
     told.failed = failure{errc::too_big, "the pattern takes too long to match: use a shorter one, or a lower count"};
   if (told.failed || !told.changes.empty() || env.steady_us() >= until_us_ || env.sends_clients_away())

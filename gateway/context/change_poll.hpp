@@ -25,9 +25,8 @@ public:
 
   protocol::feed_query next_query(const environment& env);
   enum class next : uint8_t { answer, call, pause };
-  /// @param may_read judges a key by the user's present rights.
-  next take(protocol::feed_result found, const environment& env,
-            const std::function<bool(std::string_view key)>& may_read);
+  /// @param who with its present rights.
+  next take(protocol::feed_result found, const environment& env, const acl::user& who, const protocol::bucket& bucket);
 
   /// The answer, once take() has asked for it.
   protocol::feed_result told;

@@ -120,8 +120,7 @@ struct polling {
         done.out.error(who.error().text);
         return true;
       }
-      next =
-          poll.take(std::move(*done.reply.feed), env, [&](auto key) { return acl::may_read_key(**who, *bucket, key); });
+      next = poll.take(std::move(*done.reply.feed), env, **who, *bucket);
       pause_ends_us = env.steady_us() + static_cast<uint64_t>(std::chrono::microseconds{change_poll::pause}.count());
     }
     if (next == change_poll::next::answer || has_hung_up) {

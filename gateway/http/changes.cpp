@@ -1,7 +1,6 @@
 // GET /buckets/{bucket}/changes: the change feed, with long polling. An item has the form of a dump's line.
 #include "base/whole_number.hpp"
 #include "config/json_text.hpp"
-#include "gateway/acl/rights.hpp"
 #include "gateway/context/change_poll.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/data_service.hpp"
@@ -125,8 +124,7 @@ struct data_service::changes : std::enable_shared_from_this<changes> {
     auto user = present_user(service.env_, *who);
     if (auto denied = may_follow(*user, bucket))
       return to->answer(refuse(to->asked(), *denied));
-    auto next =
-        poll.take(std::move(found), service.env_, [&](auto key) { return acl::may_read_key(*user, bucket, key); });
+    auto next = poll.take(std::move(found), service.env_, *user, bucket);
     if (poll.told.failed)
       return to->answer(refuse(to->asked(), problem_of_feed(*poll.told.failed)));
     if (next == change_poll::next::answer || to->has_hung_up())
