@@ -33,6 +33,7 @@ using coordinator_messages =
             count_query,   // -> its callback, after count_request to replicas.
             list_query,    // -> its callback, after scrub_request to replicas; sent to itself for a retry.
             changes_query, // -> its callback, after feed_request to replicas.
+            inspection_query, // -> its callback, after inspect_request to replicas.
             stats_request, // -> stats
             sizes_request, // -> sizes_reply
             flush, tick, reminder,
@@ -53,6 +54,7 @@ using replica_messages =
             bootstraps, openings, settlement, closing, drop_temporary, // From handoff, after a plan.
             scrub_request,  // -> scrub_found                               (and listings, from coordinators)
             feed_request,   // -> feed_reply                                (change feed)
+            inspect_request, // -> inspect_reply
             scrub_read,     // -> scrub_states
             key_repairs,    // -> keys_repaired
             message_piece,  // -> message_piece, or the reply to the request that it completes
@@ -82,6 +84,7 @@ using gossiper_messages =
             relayed_listing,         // -> scrub_found
             relayed_count,           // -> count_reply
             relayed_feed,            // -> feed_reply
+            relayed_inspection,      // -> inspect_reply
             own_progress, own_usage, // From the ring manager.
             own_drain,               // From the root.
             peer_linked, peer_unlinked, ring_published, tick, primary_tick, stop_request>;

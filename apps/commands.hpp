@@ -47,6 +47,7 @@ void add_dump_command(CLI::App& app, action& chosen);
 void add_load_command(CLI::App& app, action& chosen);
 void add_import_command(CLI::App& app, action& chosen);
 void add_kv_commands(CLI::App& app, action& chosen);
+void add_explain_command(CLI::App& app, action& chosen);
 void add_sim_command(CLI::App& app, action& chosen);
 void add_tls_commands(CLI::App& app, action& chosen);
 

@@ -45,6 +45,7 @@ int parse_and_run(int argc, char** argv) {
   add_rebuild_command(app, chosen);
   add_detach_command(app, chosen);
   add_kv_commands(app, chosen);
+  add_explain_command(app, chosen);
   add_dump_command(app, chosen);
   add_load_command(app, chosen);
   add_import_command(app, chosen);

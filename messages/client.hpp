@@ -273,6 +273,20 @@ struct key_page {
   std::optional<totals> counts{};
 };
 
+/// An operator's look at stored keys. It neither repairs nor touches them.
+struct inspection {
+  bucket_id bucket = 0;
+  std::string key; ///< Asks what each replica holds of it.
+  /// Asks instead for the largest of some keys that follow `key` in this partition.
+  std::optional<partition_id> largest_in{};
+};
+
+struct inspection_result {
+  std::string json;
+  std::vector<std::string> keys{}; ///< The names of the largest keys, which need not be UTF-8.
+  std::string after{};             ///< The last key that was examined. Empty: the partition has no more.
+};
+
 /// The node's services for the gateway. All calls are thread-safe and return at once.
 class client_backend {
 public:
@@ -298,6 +312,7 @@ public:
   virtual void list_keys(key_query query, std::function<void(key_page)> answer) = 0;
   /// One call of the change feed. It does not wait for changes.
   virtual void read_changes(protocol::feed_query query, std::function<void(protocol::feed_result)> answer) = 0;
+  virtual void inspect_keys(inspection what, std::function<void(result<inspection_result>)> answer) = 0;
   /// Sends a message to the subscribers of all other nodes. An unreachable node misses it.
   /// @param unsubscribed the peers that have told of no subscriber for it, in ascending order.
   virtual void publish(std::string channel, std::string text, bool sharded, std::vector<node_id> unsubscribed) = 0;

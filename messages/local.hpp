@@ -77,6 +77,11 @@ struct changes_query {
   std::function<void(protocol::feed_result)> answer;
 };
 
+struct inspection_query {
+  inspection what;
+  std::function<void(result<inspection_result>)> answer;
+};
+
 struct list_query {
   key_query what;
   std::function<void(key_page)> answer;
@@ -176,6 +181,7 @@ struct primary_tick {};
   each(count_query) \
   each(list_query) \
   each(changes_query) \
+  each(inspection_query) \
   each(stop_request) \
   each(tick) \
   each(flush) \

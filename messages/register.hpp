@@ -66,7 +66,10 @@
   each(message_piece) \
   each(feed_request) \
   each(feed_reply) \
-  each(relayed_feed)
+  each(relayed_feed) \
+  each(inspect_request) \
+  each(inspect_reply) \
+  each(relayed_inspection)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

@@ -27,5 +27,6 @@ using relayed_listing = relayed<scrub_request>;
 /// About one partition.
 using relayed_count = relayed<count_request>;
 using relayed_feed = relayed<feed_request>;
+using relayed_inspection = relayed<inspect_request>;
 
 } // namespace crema

@@ -424,6 +424,41 @@ struct feed_reply {
   }
 };
 
+/// Coordinator -> replica, for operators. It changes nothing. Since first_with_inspections.
+struct inspect_request {
+  uint16_t version = message_version_newest;
+  uint64_t epoch = 0;
+  bucket_id bucket = 0;
+  partition_id partition = 0;
+  std::string key;
+  bool finds_largest = false; ///< Asks for the largest of the next keys after `key`, instead of that key.
+
+  vnode_id vnode() const { return {bucket, partition}; }
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, inspect_request& x) {
+    return inspect_versioned(f, "crema::inspect_request", x.version, x.epoch, x.bucket, x.partition, x.key,
+                             x.finds_largest);
+  }
+};
+
+struct inspect_reply {
+  uint16_t version = message_version_newest;
+  std::string json{}; ///< Empty: the member has no such vnode. Otherwise as in actors/replica/inspection.hpp.
+  // About one key of a leaderless bucket.
+  replica_id replica = 0;
+  std::string clock{}, writes{}; ///< The encoded dots of the vnode, and of the key.
+  // About the largest keys.
+  std::vector<std::string> keys{};
+  std::string after{}; ///< The last key that was examined. Empty: the partition has no more.
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, inspect_reply& x) {
+    return inspect_versioned(f, "crema::inspect_reply", x.version, x.json, x.replica, x.clock, x.writes, x.keys,
+                             x.after);
+  }
+};
+
 struct count_reply {
   uint16_t version = message_version_newest;
   uint64_t keys = 0;

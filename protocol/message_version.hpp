@@ -34,7 +34,7 @@ namespace crema {
 ///   31  slow and damaged nodes, the counts of a strong partition in its copies and scrubs, victims that are ranked
 ///       across partitions, disabled commands, events, and the expiry periods and large keys of convergent types
 ///   32  vacating by partition, damage that is confined to vnodes, roll calls, large messages in pieces, range
-///       reads, the amendments of siblings, contexts that are marked with their key, and the change feed
+///       reads, the amendments of siblings, contexts that are marked with their key, the change feed, and inspections
 constexpr uint16_t message_version_oldest = 12;
 constexpr uint16_t message_version_newest = 32;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
@@ -74,7 +74,7 @@ constexpr uint16_t first_with_mixed_queries = 32, first_with_hot_scripts = 32;
 constexpr uint16_t first_with_confirmed_copies = 32, first_with_roll_calls = 32;
 constexpr uint16_t first_with_sloppy_listings = 32;
 constexpr uint16_t first_with_sibling_amendments = 32, first_with_amending_tombstones = 32;
-constexpr uint16_t first_with_ranges = 32, first_with_changes = 32;
+constexpr uint16_t first_with_ranges = 32, first_with_changes = 32, first_with_inspections = 32;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -2,6 +2,7 @@
 #include "actors/coordinator/everywhere_notes.hpp"
 #include "actors/coordinator/explain.hpp"
 #include "actors/coordinator/key_counting.hpp"
+#include "actors/coordinator/key_inspection.hpp"
 #include "actors/coordinator/listing_service.hpp"
 #include "actors/coordinator/request_table.hpp"
 #include "actors/coordinator/ring_borrower.hpp"
@@ -391,6 +392,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](const count_query& x) { count_keys(*self->state.listings, x); },
       [self](list_query& x) { list_keys(*self->state.listings, std::move(x)); },
       [self](changes_query& x) { read_changes(*self->state.listings, std::move(x)); },
+      [self](inspection_query& x) { inspect_keys(*self->state.listings, std::move(x)); },
       [self](const sizes_request& x) {
         return sizes_reply{x.version,
                            {{}, self->state.table->rates().per_second(self->clock().now().time_since_epoch())}};

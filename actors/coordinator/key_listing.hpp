@@ -29,6 +29,8 @@ public:
   virtual void count(node_id at, const count_request& what, const counted& then) = 0;
   /// Asks the replica that has the first of the request's partitions. `then` may be called at once.
   virtual void ask_feed(node_id at, feed_request what, std::function<void(result<std::string>)> then) = 0;
+  /// `then` may be called at once.
+  virtual void ask_to_inspect(node_id at, inspect_request what, std::function<void(result<inspect_reply>)> then) = 0;
   /// As if a client had asked.
   virtual void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) = 0;
   /// Begins anew a little later, with the ring and the links of then. @returns false: it is too late for that.

@@ -55,6 +55,19 @@ void listing_service::ask_feed(node_id at, feed_request what, std::function<void
       [name = env_->name_of(at), then](const caf::error& e) { then(fail(errc_of(e), name + ": " + text_of(e))); });
 }
 
+void listing_service::ask_to_inspect(node_id at, inspect_request what,
+                                     std::function<void(result<inspect_reply>)> then) {
+  const auto& p = peers_[to_index(at)];
+  if (!nodes().reachable(at) || (p.replicas.empty() && !p.route.via))
+    return then(fail(errc::no_quorum, "down"));
+  if (nodes()[at].version < first_with_inspections)
+    return then(fail(errc::no_quorum, "runs an older release"));
+  auto partition = what.partition;
+  ask_replica(
+      p, partition, std::move(what), env_->config.read_timeout, [then](inspect_reply& x) { then(std::move(x)); },
+      [then](const caf::error& e) { then(fail(errc_of(e), text_of(e))); });
+}
+
 size_t listing_service::request_group(node_id at, partition_id partition) const {
   return peers_[to_index(at)].request_group(partition);
 }

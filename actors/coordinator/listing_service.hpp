@@ -23,6 +23,7 @@ public:
   size_t request_group(node_id at, partition_id partition) const override;
   void count(node_id at, const count_request& what, const counted& then) override;
   void ask_feed(node_id at, feed_request what, std::function<void(result<std::string>)> then) override;
+  void ask_to_inspect(node_id at, inspect_request what, std::function<void(result<inspect_reply>)> then) override;
   void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) override;
   bool try_again(list_query& query, errc why) override;
   std::string name_of(node_id node) const override { return env_->name_of(node); }

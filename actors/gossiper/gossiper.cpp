@@ -264,6 +264,8 @@ void tell_time(gossiper_self self, gossiper_state::peer& p, const heartbeat& h) 
   peer_time told{p.node, p.time_told, std::chrono::nanoseconds{std::exchange(p.round_trip, 0)}};
   for (const auto& user : self->state.time_users)
     self->send(user, told);
+  if (told.round_trip.count() > 0)
+    self->state.env->shared.write().condition.note_round_trip(p.node, told.round_trip);
 }
 
 caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::actor> listeners,
@@ -362,6 +364,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](relayed_listing& x) { return self->state.relays->forward(x); },
       [self](relayed_count& x) { return self->state.relays->forward(x); },
       [self](relayed_feed& x) { return self->state.relays->forward(x); },
+      [self](relayed_inspection& x) { return self->state.relays->forward(x); },
       [self](primary_tick) {
         if (note_disk_level(self->state))
           beat_all(self); // Primaries send their entries until they know.

@@ -80,7 +80,11 @@ void pace_keeper::tell_verdicts(const std::map<node_id, verdict>& before, monoto
   });
   auto report = protocol::report_slow_peers(*ring_, env_->self, judge_, verdicts_, times_, now);
   protocol::slow_report last;
-  env_->shared.write().condition.change([&](auto& board) { last = std::exchange(board.slow, report); });
+  env_->shared.write().condition.change([&](auto& board) {
+    for (const auto& [node, cause] : report.members)
+      report.since[node] = value_or(board.slow.since, node, now);
+    last = std::exchange(board.slow, report);
+  });
   auto was_slow = [&before](node_id x) { return before.count(x) > 0 && before.at(x).pace >= peer_pace::slow; };
   for (const auto& [node, cause] : report.members)
     if (last.members.count(node) == 0 || (verdict_on(node).pace >= peer_pace::slow && !was_slow(node)))

@@ -219,6 +219,8 @@ caf::result<scrub_found> relay::forward(relayed_listing& x) { return ask<scrub_f
 
 caf::result<feed_reply> relay::forward(relayed_feed& x) { return ask<feed_reply>(x, x.message.vnode().partition); }
 
+caf::result<inspect_reply> relay::forward(relayed_inspection& x) { return ask<inspect_reply>(x, x.message.partition); }
+
 caf::result<count_reply> relay::forward(relayed_count& x) {
   return ask<count_reply>(x, x.message.partitions.empty() ? 0 : x.message.partitions.front());
 }

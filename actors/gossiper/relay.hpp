@@ -42,6 +42,7 @@ public:
   caf::result<scrub_found> forward(relayed_listing& x);
   caf::result<count_reply> forward(relayed_count& x);
   caf::result<feed_reply> forward(relayed_feed& x);
+  caf::result<inspect_reply> forward(relayed_inspection& x);
   /// Returns a replica's answers to the coordinators that have asked.
   void send_back(answer_batch& x);
 

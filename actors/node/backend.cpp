@@ -61,6 +61,10 @@ void actor_backend::read_changes(protocol::feed_query query, std::function<void(
   caf::anon_send(coordinators_[at], changes_query{std::move(query), std::move(answer)});
 }
 
+void actor_backend::inspect_keys(inspection what, std::function<void(result<inspection_result>)> answer) {
+  caf::anon_send(coordinators_.front(), inspection_query{std::move(what), std::move(answer)});
+}
+
 void actor_backend::list_keys(key_query query, std::function<void(key_page)> answer) {
   auto at = query.partition % coordinators_.size();
   caf::anon_send(coordinators_[at], list_query{std::move(query), std::move(answer)});

@@ -27,6 +27,7 @@ public:
                   std::function<void(std::optional<uint64_t> count, std::string error)> answer) override;
   void list_keys(key_query query, std::function<void(key_page)> answer) override;
   void read_changes(protocol::feed_query query, std::function<void(protocol::feed_result)> answer) override;
+  void inspect_keys(inspection what, std::function<void(result<inspection_result>)> answer) override;
 
 private:
   caf::actor node_;

@@ -114,6 +114,8 @@ nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
     entry["primaries"] = primaries;
   if (primaries.size() == 1)
     entry["primary"] = primaries.begin()->first;
+  if (st.condition.unserved.count(b.id) > 0)
+    entry["unserved"] = true;
   if (b.in_one_partition)
     entry["partition"] = b.partition_of({}, ring.partitions());
   return entry;
@@ -149,19 +151,14 @@ nlohmann::json status_json(node_self self) {
   const auto& st = self->state;
   const auto& ring = *st.ring;
   nlohmann::json members = nlohmann::json::array();
-  std::map<node_id, size_t> owned, first;
+  std::map<node_id, size_t> owned, led;
   auto used = protocol::partitions_in_use(ring);
   auto owners = protocol::owners_in_use(ring);
-  for (auto p : used) {
+  for (auto p : used)
     for (auto o : owners[p])
       ++owned[o];
-    ++first[owners[p].front()];
-  }
-  if (all_of(ring.buckets, [](const auto& b) { return b.has_primaries(); })) {
-    first.clear();
-    for (const auto& [vnode, roles] : ring.roles)
-      ++first[roles.primary];
-  }
+  for (const auto& [vnode, roles] : ring.roles)
+    ++led[roles.primary];
   protocol::monotonic now = self->clock().now().time_since_epoch();
   for (const auto& m : ring.members) {
     auto found = st.peers.find(m.id);
@@ -182,7 +179,7 @@ nlohmann::json status_json(node_self self) {
                        {"message_version", p.version},
                        {"weight", m.weight},
                        {"partitions", owned[m.id]},
-                       {"primaries", first[m.id]}});
+                       {"primaries", led[m.id]}});
     if (auto fault = st.facts.fault_of(m.id); !fault.empty())
       members.back()["unfit"] = std::move(fault);
     if (m.is_vacated())
@@ -243,13 +240,21 @@ void add_tombstones(const protocol::tombstone_outlook& x, nlohmann::json& status
 }
 
 /// Adds the slow members with the cause, and the advice for links that are too slow for the leases.
-void add_slow_members(const node_state& st, nlohmann::json& status, std::map<std::string, uint64_t>& counters) {
+void add_slow_members(node_self self, nlohmann::json& status, std::map<std::string, uint64_t>& counters) {
+  const auto& st = self->state;
   auto report = st.env->shared->condition.get().slow;
   counters["members_slow"] = report.members.size();
   counters["links_too_slow"] = report.links.empty() ? 0 : 1;
   for (size_t i = 0; i < st.ring->members.size(); ++i)
-    if (auto cause = report.members.find(st.ring->members[i].id); cause != report.members.end())
-      status["members"][i]["slow"] = cause->second;
+    if (auto cause = report.members.find(st.ring->members[i].id); cause != report.members.end()) {
+      auto& member = status["members"][i];
+      member["slow"] = cause->second;
+      member["slow_ms"] = in_ms(self->clock().now().time_since_epoch() - report.since[cause->first]);
+      if (member["why"].get<std::string>().rfind("too slow: ", 0) == 0) // It has the cause of its first moment.
+        member["why"] = "too slow: " + cause->second;
+    }
+  if (!report.links.empty())
+    status["slow_links"] = report.links;
   auto summary = report.summary(*st.ring);
   if (!summary.empty())
     status["slow"] = summary;
@@ -439,10 +444,15 @@ void on_status(node_self self, const status_query& query) {
   auto stall = cure_of_stall(st);
   if (auto why = cause_of_block(st, stall); !why.empty())
     all->status["blocked"] = with_rejections(st, std::move(why));
+  if (const auto& job = st.ring->sharding; job && job->paused)
+    all->status["paused"] = fmt::format("the sharding of bucket {} {}", st.ring->find_bucket(job->source)->name,
+                                        job->has_failed ? "has stopped: " + job->note : "is paused");
+  else if (st.ring->job && st.ring->job->paused)
+    all->status["paused"] = "the change of the members is paused";
   if (protocol::is_served(*st.ring))
     all->status["safety"] = with_rejections(
         st, protocol::safety_of(*st.ring, who_takes_requests(st), st.env->shared->condition.get().directories, stall));
-  add_slow_members(st, all->status, all->sums);
+  add_slow_members(self, all->status, all->sums);
   add_disks(st, all->status, all->sums);
   add_tombstones(st.tombstones, all->status, all->sums);
   add_incidents(st, all->status);

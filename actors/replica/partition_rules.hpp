@@ -8,6 +8,7 @@
 #include "actors/replica/held_vnode.hpp"
 #include "messages/local.hpp"
 #include "messages/replica.hpp"
+#include "messages/sync.hpp"
 #include "protocol/changes/feed_page.hpp"
 #include "protocol/data/applied_times.hpp"
 #include "protocol/data/hybrid_clock.hpp"
@@ -120,6 +121,8 @@ public:
   virtual bool owes_answers() const = 0;
   /// For the change feed.
   virtual protocol::feed_mark mark_of(vnode_id id) = 0;
+  /// @pre the batch is written.
+  virtual result<inspect_reply> inspect_keys(const inspect_request& request) = 0;
   virtual void add_sizes(protocol::size_report& report) const = 0;
   /// True if catch-ups or waiting requests can continue. go_on() runs some of them, off the lane, and may write.
   virtual bool has_paused() const = 0;

@@ -101,6 +101,7 @@ bool may_read_rows(const Request& /*x*/) {
 }
 bool may_read_rows(const scrub_request& x) { return !x.heads_only; }
 bool may_read_rows(const feed_request& /*x*/) { return false; }
+bool may_read_rows(const inspect_request& /*x*/) { return false; }
 
 template <class Reply>
 constexpr bool has_objects =
@@ -301,6 +302,12 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
             return feed_reply{message_version_newest, std::move(page)};
           });
         });
+      },
+      [self](inspect_request& x) {
+        return reply_to<inspect_reply>(self, x,
+                                       [](shard& work, const inspect_request& request, const answer_fn& answer) {
+                                         return work.inspect_keys(request, answer);
+                                       });
       },
       [self](scrub_read& x) {
         return reply_to<scrub_states>(self, x, [](shard& work, const scrub_read& request, const answer_fn& answer) {

@@ -176,6 +176,7 @@ public:
   protocol::size_report sizes() const;
   /// One for each partition of the request.
   std::vector<protocol::feed_mark> feed_marks(const feed_request& request);
+  result<inspect_reply> inspect_keys(const inspect_request& request, const answer_fn& answer);
 
 private:
   /// Null if there is no such bucket.

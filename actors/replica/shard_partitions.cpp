@@ -1,4 +1,5 @@
 // Partitions of modes whose replicas speak to each other (own_partitions): the shard passes on what concerns them.
+#include "actors/replica/inspection.hpp"
 #include "actors/replica/shard.hpp"
 
 #include <algorithm>
@@ -54,6 +55,13 @@ std::vector<protocol::feed_mark> shard::feed_marks(const feed_request& request) 
       marks[i] = feed_.mark_of(id, request.hashes[i]);
   }
   return marks;
+}
+
+result<inspect_reply> shard::inspect_keys(const inspect_request& request, const answer_fn& answer) {
+  CREMA_CHECK(commit_.write_first(answer));
+  const auto* bucket = vnodes_.ring().find_bucket(request.bucket);
+  auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr;
+  return own != nullptr ? own->inspect_keys(request) : inspect_leaderless(vnodes_, commit_, request, env_->wall_ms());
 }
 
 protocol::size_report shard::sizes() const {

@@ -138,7 +138,7 @@ std::string describe_change(const protocol::ring& before, const protocol::ring& 
     moved += same_primary ? 0 : 1;
     other += same_primary && was->second.in_sync != roles.in_sync ? 1 : 0;
   }
-  return fmt::format("strong buckets: {} partitions have another primary, {} others other owners in sync", moved,
+  return fmt::format("strong buckets: {} partitions have another primary, and {} more have other owners in sync", moved,
                      other);
 }
 

@@ -11,6 +11,7 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <utility>
 
 namespace crema {
 
@@ -43,6 +44,15 @@ public:
     if (bytes > 0)
       change([=](entries& x) { x.backlog_bytes[peer] += bytes; });
   }
+  void note_round_trip(node_id peer, std::chrono::nanoseconds took) {
+    std::lock_guard lock{mutex_};
+    round_trips_[peer] = std::max(round_trips_[peer], took);
+  }
+  /// The longest round trip to each peer that has been heard since the last call.
+  std::map<node_id, std::chrono::nanoseconds> take_round_trips() {
+    std::lock_guard lock{mutex_};
+    return std::exchange(round_trips_, {});
+  }
   /// Calls `edit(entries&)`.
   template <class Edit>
   void change(Edit edit) {
@@ -72,6 +82,7 @@ private:
   mutable std::mutex mutex_;
   entries entries_;
   std::map<node_id, protocol::incidents> incidents_; // As each member last told them, this node included.
+  std::map<node_id, std::chrono::nanoseconds> round_trips_;
 };
 
 } // namespace crema

@@ -4,7 +4,6 @@
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/events_command.hpp"
 #include "apps/ctl/member_task.hpp"
-#include "apps/ctl/status_backup.hpp"
 #include "apps/ctl/status_brief.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/stop_command.hpp"
@@ -46,20 +45,21 @@ int status(const ctl_options& options) {
     std::cout << dump(found->tree);
     return exit_ok;
   }
-  found->tree.erase("stop_check");
+  auto verdict = gateway::verdict_of(found->tree);
+  for (const char* name : {"stop_check", "verdict", "backup"})
+    found->tree.erase(name);
   show_drained(found->tree);
   if (topology)
     add_topology(found->tree, topology->tree);
   drop_unused_settings(found->tree);
   show_sizes(found->tree);
   show_sites(found->tree);
-  show_backup(found->tree);
-  if (!options.details)
-    shorten_status(found->tree);
-  drop_repetitions(found->tree);
-  std::cout << format_status(found->tree);
-  if (!options.details)
-    std::cout << "\n(counters and more: crema ctl status --details)\n";
+  std::cout << format_verdict(verdict) << "\n";
+  if (options.details)
+    std::cout << format_status(found->tree, SIZE_MAX);
+  else
+    std::cout << format_status(brief_status(found->tree), screen_width)
+              << "\n(counters and more: crema ctl status --details)\n";
   return exit_ok;
 }
 

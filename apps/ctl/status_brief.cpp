@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 
 namespace crema::cli {
 
@@ -17,19 +16,52 @@ namespace {
 
 using nlohmann::json;
 
-/// Columns that only say something where members differ in them.
-void leave_out_equal_columns(json& members) {
-  for (const char* name : {"zone", "weight", "epoch", "message_version", "release"}) {
-    auto same = all_of(members, [&](const json& m) {
-      return m.is_object() && m.value(name, json{}) == members.front().value(name, json{});
-    });
-    for (auto& m : members)
-      if (same)
+constexpr uint64_t usual_lag_ms = 2000;
+
+/// The verdict has the causes. Some columns say something only if the members differ in them.
+json brief_members(std::vector<json> members) {
+  for (auto& m : members) {
+    m["address"] = address_text(text_in(m, "host"), static_cast<unsigned>(number_in(m, "resp_port")));
+    if (m.contains("slow") && text_in(m, "state") == "up")
+      m["state"] = "up, slow";
+    for (const char* name :
+         {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit", "epoch"})
+      m.erase(name);
+  }
+  auto heard = members;
+  erase_if(heard, [](const json& m) { return text_in(m, "release").empty(); });
+  for (const std::string name : {"zone", "weight", "message_version", "release"}) {
+    const auto& known = name == "zone" || name == "weight" ? members : heard;
+    if (all_of(known, [&](const json& m) { return m.value(name, json{}) == known.front().value(name, json{}); }))
+      for (auto& m : members)
         m.erase(name);
   }
+  return members;
 }
 
-bool lags(const json& peer) { return number_in(peer, "it_lacks") > 0 || number_in(peer, "we_lack") > 0; }
+/// Writes on their way to a peer that is heard are no lag.
+bool lags(const json& peer) {
+  constexpr uint64_t usual_writes_max = 1000;
+  auto writes = number_in(peer, "it_lacks") + number_in(peer, "we_lack");
+  return writes > (field_in(peer, "heard_ms_ago").is_null() || number_in(peer, "heard_ms_ago") > usual_lag_ms
+                       ? 0
+                       : usual_writes_max);
+}
+
+/// `crema ctl bucket list` has all settings.
+json brief_bucket(const json& b) {
+  json row;
+  for (const char* name : {"name", "db", "mode", "keys", "bytes", "requests/s", "primary", "live_copies"})
+    if (b.contains(name))
+      row[name] = b[name];
+  if (b.contains("maxmemory") || b.contains("maxmemory_policy"))
+    row["maxmemory"] = text_in(b, "maxmemory") + " " + text_in(b, "maxmemory_policy");
+  row["rules"] = text_in(b, "mode") != "strong"
+                     ? fmt::format("R={} W={} {}", text_in(b, "r"), text_in(b, "w"), text_in(b, "conflict"))
+                 : text_in(b, "transactions") == "bucket" ? "one partition"
+                                                          : "sharded";
+  return row;
+}
 
 json with_sizes_in_words(json bucket) {
   if (bucket.contains("keys")) {
@@ -53,28 +85,16 @@ json with_sizes_in_words(json bucket) {
   return bucket;
 }
 
-/// Replaces the rows of unused dbs by one line. A row stays if the db would refuse requests.
+/// Replaces the rows of unused dbs by one line.
 void fold_unused_dbs(json& status) {
-  std::set<std::string> names;
   std::vector<uint32_t> dbs;
-  auto buckets = json::array(), strong = json::array();
-  for (auto& b : list_in(status, "buckets")) {
-    if (b.contains("unused")) {
-      names.insert(text_in(b, "name"));
+  auto buckets = json::array();
+  for (const auto& b : list_in(status, "buckets"))
+    if (b.contains("unused"))
       dbs.push_back(static_cast<uint32_t>(number_in(b, "db")));
-      continue;
-    }
-    for (const char* name :
-         {"keep_changes_s", "keep_changes_bytes", "ordered_pipelines", "partition", "read_repair", "was_one_partition"})
-      b.erase(name);
-    buckets.push_back(std::move(b));
-  }
-  for (auto& x : list_in(status, "strong"))
-    if (names.count(text_in(x, "bucket")) == 0 || !text_in(x, "without_quorum").empty() ||
-        !text_in(x, "read_only").empty())
-      strong.push_back(std::move(x));
+    else
+      buckets.push_back(brief_bucket(b));
   status["buckets"] = std::move(buckets);
-  status["strong"] = std::move(strong);
   std::sort(dbs.begin(), dbs.end());
   if (!dbs.empty())
     status["unused dbs"] = protocol::ranges(dbs);
@@ -144,56 +164,34 @@ void drop_unused_settings(json& status) {
           bucket.erase(name);
 }
 
-void drop_repetitions(json& status) {
-  if (status.contains("cause"))
-    for (const char* name : {"blocked", "safety"})
-      status.erase(name);
-  auto said = text_in(status, "cause") + text_in(status, "blocked");
-  std::vector<std::pair<json, std::vector<std::string>>> groups; // A row, and the buckets that have it.
-  for (auto& x : list_in(status, "strong")) {
-    auto name = text_in(x, "bucket"), cure = text_in(x, "waits_for");
-    if (!cure.empty()) {
-      x.erase("bucket");
-      if (said.find(cure) != std::string::npos)
-        x["waits_for"] = "see above";
-      for (const char* field : {"without_quorum", "read_only"})
-        if (number_in(x, "partitions") == 1 && !text_in(x, field).empty())
-          x[field] = "all";
-    }
-    auto same = std::find_if(groups.begin(), groups.end(), [&x](const auto& group) { return group.first == x; });
-    (same != groups.end() ? *same : groups.emplace_back(x, std::vector<std::string>{})).second.push_back(name);
-  }
-  status.erase("strong");
-  for (auto& [x, names] : groups) {
-    x["bucket"] = names.size() <= 3 ? joined(names) : fmt::format("{} and {} more", names.front(), names.size() - 1);
-    status["strong"].push_back(std::move(x));
-  }
-}
-
-void shorten_status(json& status) {
+json brief_status(json status) {
   if (!status.is_object())
-    return;
+    return status;
   summarize_transactions(status);
+  if (status.contains("cause") || text_in(status, "safety") == text_in(status, "slow"))
+    status.erase("safety");
   for (const char* name :
        {"clock_ahead_ms", "cluster_id", "counters", "founding_id", "incarnation", "lane_links", "lanes", "transport"})
     status.erase(name);
-  if (auto members = status.find("members"); members != status.end() && members->is_array() && !members->empty()) {
-    for (auto& m : *members)
-      if (m.is_object()) // What a node tells may be anything.
-        for (const char* name : {"peer_port", "disk", "slow"})
-          m.erase(name);
-    leave_out_equal_columns(*members);
-  }
+  for (const char* in_verdict :
+       {"blocked", "cause", "disks", "out_of_memory", "paused", "placement", "recent_failures", "settings", "slow",
+        "slow_links", "strong", "tombstones", "uneven_data", "uneven_load", "unfit", "vacating", "zone_risks"})
+    status.erase(in_verdict);
+  status["members"] = brief_members(list_in(status, "members"));
   fold_unused_dbs(status);
-  auto behind = json::array();
-  for (auto& peer : list_in(status, "sync"))
-    if (lags(peer))
-      behind.push_back(std::move(peer));
-  status["sync"] = std::move(behind);
-  if (auto sessions = status.find("sessions"); sessions != status.end() && text_in(*sessions, "lacking").empty())
+  auto incidents = list_in(status, "incidents"), peers = list_in(status, "sync");
+  for (auto& x : incidents)
+    x.erase("damage");
+  status["incidents"] = incidents;
+  erase_if(peers, [](const json& peer) { return !lags(peer); });
+  status["sync"] = peers;
+  if (auto sessions = status.find("sessions");
+      sessions != status.end() &&
+      (text_in(*sessions, "lacking").empty() || number_in(*sessions, "oldest_unsettled_ms") < usual_lag_ms))
     status.erase(sessions);
   for (auto part = status.begin(); part != status.end();)
     part = part->is_structured() && part->empty() ? status.erase(part) : std::next(part);
+  return status;
 }
 
 } // namespace crema::cli

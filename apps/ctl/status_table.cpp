@@ -1,6 +1,7 @@
 #include "apps/ctl/status_table.hpp"
 
 #include "base/containers.hpp"
+#include "base/text.hpp"
 #include "config/loose_json.hpp"
 
 #include <fmt/format.h>
@@ -27,17 +28,19 @@ row ordered_names(const row& names, const row& first) {
   return result;
 }
 
-std::string format_list(const json& list) {
+/// The columns that do not fit are left out.
+std::string format_list(const json& list, size_t width) {
   row names;
   for (const auto& element : list)
     if (element.is_object())
       for (const auto& [name, value] : element.items())
         if (!contains(names, name))
           names.push_back(name);
-  names = ordered_names(names, {"name",   "state",      "db",        "mode",        "keys",        "bytes",
-                                "share",  "requests/s", "primary",   "live_copies", "n",           "r",
-                                "w",      "host",       "peer_port", "resp_port",   "zone",        "weight",
-                                "bucket", "partitions", "primaries", "peer",        "repairs_24h", "restarts_1h"});
+  names = ordered_names(names, {"name",      "state",      "db",          "mode",        "keys",      "bytes",
+                                "share",     "requests/s", "primary",     "live_copies", "maxmemory", "rules",
+                                "n",         "r",          "w",           "next",        "address",   "host",
+                                "peer_port", "resp_port",  "zone",        "weight",      "bucket",    "partitions",
+                                "primaries", "peer",       "repairs_24h", "restarts_1h"});
   std::vector<row> rows{names};
   for (const auto& element : list) {
     auto& cells = rows.emplace_back();
@@ -50,6 +53,15 @@ std::string format_list(const json& list) {
   }
   if (names.empty())
     rows.erase(rows.begin());
+  auto is_too_wide = [&] {
+    auto text = format_table(rows);
+    return any_of(split_lines(text), [width](std::string_view line) { return line.size() > width; });
+  };
+  while (names.size() > 1 && names.back() != "waits_for" && is_too_wide()) { // That text is wrapped instead.
+    names.pop_back();
+    for (auto& cells : rows)
+      cells.resize(std::min(cells.size(), names.size()));
+  }
   return format_table(rows);
 }
 
@@ -60,7 +72,45 @@ std::string format_lines(const json& object) {
   return format_table(rows);
 }
 
+/// The end of the first part of a line that is too long: after a clause if possible, and never inside a command.
+size_t end_of_part(std::string_view line, size_t width) {
+  size_t clause = 0, word = 0;
+  auto is_quoted = false;
+  for (size_t i = 1; i <= width; ++i) {
+    is_quoted = is_quoted != (line[i - 1] == '`');
+    if (line[i] == ' ' && line[i - 1] != ' ' && !is_quoted && i > width / 4)
+      (std::string_view{";:,."}.find(line[i - 1]) != std::string_view::npos || line.substr(i + 1, 1) == "(" ? clause
+                                                                                                            : word) = i;
+  }
+  return clause != 0 ? clause : word != 0 ? word : width;
+}
+
 } // namespace
+
+std::string wrapped(const std::string& text, size_t width) {
+  std::string all;
+  for (auto whole : split_lines(text)) {
+    std::string line{whole};
+    while (line.size() > width) {
+      auto end = end_of_part(line, width);
+      all += line.substr(0, end) + "\n";
+      line = "    " + line.substr(std::min(line.find_first_not_of(' ', end), line.size()));
+    }
+    all += line + "\n";
+  }
+  return all;
+}
+
+std::string format_verdict(const json& verdict) {
+  auto text = to_upper(config::text_in(verdict, "level")) + ": " + harmless(config::text_in(verdict, "summary")) + "\n";
+  for (const auto& x : config::list_in(verdict, "findings")) {
+    text += (config::text_in(x, "level") == "note" ? "  - " : "  ! ") + harmless(config::text_in(x, "text"));
+    if (auto age = config::number_in(x, "age_ms"); x.contains("age_ms"))
+      text += fmt::format(" (for {})", format_duration(age));
+    text += "\n";
+  }
+  return wrapped(text, screen_width);
+}
 
 std::string harmless(std::string text) {
   std::replace_if(
@@ -86,19 +136,6 @@ std::string format_table(const std::vector<row>& rows, const std::string& indent
   return text;
 }
 
-std::string format_duration(uint64_t ms) {
-  auto s = ms / 1000;
-  if (s == 0)
-    return fmt::format("{} ms", ms);
-  if (s < 60)
-    return fmt::format("{} s", s);
-  if (s < 3600)
-    return fmt::format("{} min {} s", s / 60, s % 60);
-  if (s < 86400)
-    return fmt::format("{} h {} min", s / 3600, s / 60 % 60);
-  return fmt::format("{} d {} h", s / 86400, s / 3600 % 24);
-}
-
 std::string moment_in_words(uint64_t ms) {
   auto seconds = static_cast<std::time_t>(ms / 1000);
   std::tm fields{};
@@ -119,7 +156,7 @@ std::string format_hints(const json& hints) {
   return format_table(rows);
 }
 
-std::string format_status(const json& status) {
+std::string format_status(const json& status, size_t width) {
   if (!status.is_object())
     return harmless(config::text_of(status)) + "\n";
   row plain, nested;
@@ -127,8 +164,8 @@ std::string format_status(const json& status) {
     if (name != "hints")
       (value.is_structured() ? nested : plain).push_back(name);
   std::vector<row> rows;
-  for (const auto& name : ordered_names(plain, {"cause", "blocked", "node", "unfit", "cluster", "epoch", "change",
-                                                "progress", "sharding", "partitions"})) {
+  for (const auto& name :
+       ordered_names(plain, {"node", "cluster", "epoch", "change", "progress", "sharding", "partitions"})) {
     const auto& value = status[name];
     if (name == "uptime_ms" && value.is_number_unsigned())
       rows.push_back({"uptime", format_duration(value.get<uint64_t>())});
@@ -139,9 +176,9 @@ std::string format_status(const json& status) {
   for (const auto& name : ordered_names(
            nested, {"incidents", "members", "vacating", "zones", "zone_risks", "buckets", "strong", "sync"})) {
     const auto& value = status[name];
-    text += "\n" + harmless(name) + "\n" + (value.is_array() ? format_list(value) : format_lines(value));
+    text += "\n" + harmless(name) + "\n" + (value.is_array() ? format_list(value, width) : format_lines(value));
   }
-  return text;
+  return wrapped(text, width);
 }
 
 } // namespace crema::cli

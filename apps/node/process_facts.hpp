@@ -35,6 +35,16 @@ public:
   uint64_t allow_more_files(uint64_t count) override {
     return std::min(count, allow_open_files(files_at_start_ + count, *env_->log) - files_at_start_);
   }
+  readings take_readings() override {
+    std::vector<std::chrono::nanoseconds> round_trips;
+    for (auto [peer, took] : env_->shared.write().condition.take_round_trips())
+      round_trips.push_back(took);
+    std::sort(round_trips.begin(), round_trips.end());
+    auto median = round_trips.empty() ? std::chrono::nanoseconds{} : round_trips[(round_trips.size() - 1) / 2];
+    return {env_->shared->disks.own_state().room,
+            static_cast<uint64_t>(env_->shared->leases.sync_times_of(env_->self).recent / std::chrono::milliseconds{1}),
+            static_cast<uint64_t>(median / std::chrono::microseconds{1})};
+  }
   void shut_down() override { ::kill(::getpid(), SIGTERM); }
   std::shared_ptr<void> hold_for_pops() override { return env_->shared->awaited.locked()->hold(); }
 

@@ -82,6 +82,9 @@ void change_user(call& c, std::string name, std::vector<std::string> words) {
 bool rule_needs_upgrade(const node_facts& facts, std::string_view rule) {
   if (!facts.all_speak(first_with_events) && to_lower(rule).find("kv.events") != std::string::npos)
     return true;
+  if (const auto* named = rule.size() > 1 && (rule[0] == '+' || rule[0] == '-') ? find_named(rule.substr(1)) : nullptr;
+      named != nullptr && named->since == "0.6.0" && !facts.all_speak(first_with_inspections))
+    return true;
   auto before_0_3 = facts.has_older_members();
   return (before_0_3 || !facts.all_speak(first_with_redis_7_4)) &&
          acl::is_unknown_to_released_versions(rule, before_0_3);

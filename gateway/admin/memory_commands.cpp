@@ -9,9 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <fstream>
 #include <sys/resource.h>
-#include <unistd.h>
 
 namespace crema::gateway::resp {
 
@@ -67,13 +65,6 @@ void memory_doctor(call& c) {
 }
 
 } // namespace
-
-uint64_t resident_bytes() {
-  std::ifstream statm("/proc/self/statm");
-  uint64_t total = 0, resident = 0;
-  statm >> total >> resident;
-  return resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-}
 
 uint64_t resident_bytes_max() {
   rusage usage{};

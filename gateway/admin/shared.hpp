@@ -15,8 +15,7 @@ void require_password(call& c, std::string password);
 result<void> check_client_name(std::string_view name);
 /// An ID in Redis' form. It is the same at every node, for as long as the node keeps its name.
 std::string id_of_node(const std::string& cluster, const std::string& node);
-/// The resident memory of this process, now and at its peak.
-uint64_t resident_bytes();
+/// The peak of resident_bytes().
 uint64_t resident_bytes_max();
 /// True if these arguments of INFO include the section. @param by_default INFO without arguments has it.
 bool asks_for_section(const argument_views& args, std::string_view section, bool by_default = true);

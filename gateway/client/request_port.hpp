@@ -84,7 +84,7 @@ struct blocking_request {
 using node_request =
     std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request, key_query,
                  keyspace_request, password_check, user_update, roll_call, script_news, delay_request, blocking_request,
-                 peer_request, long_read, stepped_work, protocol::feed_query>;
+                 peer_request, long_read, stepped_work, protocol::feed_query, inspection>;
 
 class request_port {
 public:

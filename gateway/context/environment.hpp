@@ -21,6 +21,7 @@
 #include "gateway/context/server_hooks.hpp"
 #include "gateway/context/slot_readers.hpp"
 #include "gateway/context/view_news.hpp"
+#include "gateway/context/vitals/node_vitals.hpp"
 
 #include <atomic>
 #include <memory>
@@ -95,6 +96,7 @@ public:
   node_statistics stats;
   client_counters counters;
   diagnostic_logs logs;
+  node_vitals vitals;
   server_hooks hooks;
 
   // The tables that connections share. Each does its own locking.

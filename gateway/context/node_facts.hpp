@@ -29,6 +29,11 @@ public:
   /// Raises the limit of open files by `count` above what the node has arranged at its start, if the system allows it.
   /// @returns how many more files the system allows, at most `count`.
   virtual uint64_t allow_more_files(uint64_t count) { return count; }
+  struct readings {
+    uint64_t disk_room = 0, sync_ms = 0;
+    uint64_t round_trip_us = 0; ///< The nearer half of the peers has answered within this time since the last call.
+  };
+  virtual readings take_readings() { return {}; }
   /// Begins an orderly stop of the node.
   virtual void shut_down() {}
   /// While the result is held, the node is not removed, and peers that stop with it stay.

@@ -110,6 +110,20 @@ void count_answered(const call& c, std::string_view reply, uint64_t micros, bool
   }
 }
 
+void count_key_use(const call& c, uint64_t weight) {
+  constexpr size_t counted_max = 4;
+  if (!c.spec.accepts(c.args.size()) || c.spec.has(flag::has_secrets))
+    return;
+  std::vector<size_t> keys;
+  c.spec.for_each_key(c.args, [&keys](size_t i, unsigned) { keys.push_back(i); });
+  if (keys.size() > counted_max) {
+    weight *= keys.size();
+    keys = {keys[c.client.stats.sampler.one_of(keys.size())]};
+  }
+  for (auto i : keys)
+    c.env.vitals.keys.add(c.client.bucket().id, c.args[i], weight);
+}
+
 void count_completed(completion& done, std::string_view reply, const command_head& head) {
   auto& command = done.command;
   auto& stats = done.client.stats;

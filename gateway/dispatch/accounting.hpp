@@ -17,5 +17,7 @@ const command* count_queued(statistics& stats, std::string_view name);
 void count_lookup(statistics& stats, const command& spec, std::string_view encoded);
 /// @param command empty if it is unknown.
 void count_error(statistics& stats, std::string_view command, std::string_view reply);
+/// Counts the keys of a command that stands for `weight` commands.
+void count_key_use(const call& c, uint64_t weight);
 
 } // namespace crema::gateway::resp

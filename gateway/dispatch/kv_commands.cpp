@@ -186,6 +186,14 @@ result<void> run_kv_explain(call& c) {
   return {};
 }
 
+result<void> run_kv_replicas(call& c) {
+  if (c.args[1].empty() || c.args[1].size() > key_bytes_max)
+    return fail("ERR KV.REPLICAS takes a key of 1 to " + std::to_string(key_bytes_max) + " bytes");
+  c.requests.ask(c, inspection{c.client.bucket().id, std::string{c.args[1]}},
+                 on_success([](completion& done) { done.out.bulk(done.text()); }));
+  return {};
+}
+
 result<void> run_kv_snapshot(call& c) {
   const auto& bucket = c.client.bucket();
   auto partitions = bucket.partition_count(c.env.opts().partitions);
@@ -331,6 +339,8 @@ void add_kv_commands(command_table& table) {
      "[LIMIT n] [CURSOR c] [SIBLINGS] [R n] [PR n]"},
     {"kv.readfrom", -1, readonly | quorum_only | fast, {}, run_kv_readfrom, "0.6.0",
      "Make later reads ask exactly these owners, or a quorum again: [node ...]"},
+    {"kv.replicas", 2, readonly | barrier, key(1, read_value), run_kv_replicas, "0.6.0",
+     "Get what each replica holds of a key as JSON, without repairing it"},
     {"kv.scan", -2, readonly | quorum_only | barrier, {}, scan_all_owners, "0.6.0",
      "Iterate over the keys of all owners, and name who was read [MATCH p] [COUNT n] [GROUP g] [REACHABLE]"},
     {"kv.snapshot", -3, readonly | strong_only | barrier | reads_any_key, {}, run_kv_snapshot, "0.3.0",

@@ -159,7 +159,7 @@ struct data_service::single : std::enable_shared_from_this<single> {
   }
 
   void take(client_reply&& reply) {
-    service.keep_trace(bucket, who->name, what, std::exchange(began_us, service.env_.steady_us()), reply);
+    service.count_request(bucket, who->name, what, std::exchange(began_us, service.env_.steady_us()), reply);
     session->seen.take({1, 0}, reply);
     auto step = next_step(*who, bucket, service.env_, what, std::move(reply));
     if (auto* request = std::get_if<client_request>(&step))
@@ -202,10 +202,11 @@ void data_service::one_key(const exchange_ptr& to, const acl::user_ptr& who) {
       ->ask(std::get<client_request>(std::move(request)));
 }
 
-void data_service::keep_trace(const protocol::bucket& bucket, const std::string& user, const key_operation& what,
-                              uint64_t began_us, const client_reply& reply) const {
+void data_service::count_request(const protocol::bucket& bucket, const std::string& user, const key_operation& what,
+                                 uint64_t began_us, const client_reply& reply) const {
   auto micros = env_.steady_us() - began_us;
   auto failed = reply.status != errc::ok;
+  env_.vitals.count_http(bucket.id, what.key, micros, began_us + micros);
   if (!failed && !env_.logs.slow.wants(micros))
     return;
   resp::request_trace x;

@@ -31,6 +31,10 @@ public:
   void read_range(const exchange_ptr& to, const acl::user_ptr& who);
   /// GET /buckets/{bucket}/changes
   void read_changes(const exchange_ptr& to, const acl::user_ptr& who);
+  // GET /buckets/{bucket}/replicas, /largest and /busiest (key_insights.cpp)
+  void tell_replicas(const exchange_ptr& to, const acl::user_ptr& who);
+  void find_largest(const exchange_ptr& to, const acl::user_ptr& who);
+  void tell_busiest(const exchange_ptr& to, const acl::user& who) const;
 
 private:
   /// What the client has seen in causal buckets, by the header that it sends.
@@ -48,14 +52,16 @@ private:
   std::optional<problem> may_begin_now(const acl::user& who, const protocol::bucket& bucket,
                                        const key_operation& what) const;
   response to_response(const request& asked, const protocol::bucket& bucket, bool reads, key_result&& result) const;
-  /// For KV.TRACE, if it failed or took long. @param began_us by the steady clock.
-  void keep_trace(const protocol::bucket& bucket, const std::string& user, const key_operation& what, uint64_t began_us,
-                  const client_reply& reply) const;
+  /// Counts a request, and keeps it for KV.TRACE if it failed or took long.
+  /// @param began_us by the steady clock.
+  void count_request(const protocol::bucket& bucket, const std::string& user, const key_operation& what,
+                     uint64_t began_us, const client_reply& reply) const;
 
   struct single;
   struct many; // many_keys.cpp
   struct listing;
   struct changes;
+  struct size_search;
 
   resp::environment& env_;
   node_calls& node_;

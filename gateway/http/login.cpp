@@ -111,6 +111,7 @@ std::optional<problem> may_see(const acl::user& who, page what) {
   case page::status:
   case page::metrics:
   case page::topology:
+  case page::history:
     return refuse_to(who, "info", {"info"}, {});
   case page::events:
     return refuse_to(who, "kv.events", {"kv.events"}, {});

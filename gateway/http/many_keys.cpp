@@ -110,7 +110,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
   }
 
   void advance(size_t place, client_reply&& reply) {
-    service.keep_trace(bucket, who->name, operations[place], began_us, reply);
+    service.count_request(bucket, who->name, operations[place], began_us, reply);
     auto step = next_step(*who, bucket, service.env_, operations[place], std::move(reply));
     auto* request = std::get_if<client_request>(&step);
     if (request == nullptr)

@@ -95,6 +95,15 @@ void node_calls::read_changes(protocol::feed_query query, on_reply then) {
   });
 }
 
+void node_calls::inspect_keys(inspection what, std::function<void(result<inspection_result>)> then) {
+  auto found = std::make_shared<result<inspection_result>>();
+  auto to = wait_for(1, [found, then = std::move(then)](size_t, client_reply&&) { then(std::move(*found)); });
+  backend_.inspect_keys(std::move(what), [found, to](result<inspection_result> told) {
+    *found = std::move(told);
+    to->deliver({client_reply{}});
+  });
+}
+
 void node_calls::after(std::chrono::milliseconds pause, std::function<void()> then) {
   auto timer = std::make_shared<boost::asio::steady_timer>(loop_, pause);
   auto to = wait_for(1, [then = std::move(then)](size_t, client_reply&&) { then(); });

@@ -32,6 +32,7 @@ public:
   void list(key_query query, on_reply then);
   /// `then` gets the result as resp::reply_of() makes it.
   void read_changes(protocol::feed_query query, on_reply then);
+  void inspect_keys(inspection what, std::function<void(result<inspection_result>)> then);
   void after(std::chrono::milliseconds pause, std::function<void()> then);
   /// `then` gets the JSON text as the only value.
   void status(on_reply then);

@@ -130,7 +130,7 @@ void data_service::read_range(const exchange_ptr& to, const acl::user_ptr& who) 
   resp::route_of(*bucket).add_session(request, session->seen, env_, {1, 0}, true);
   auto on_reply = [this, to, who, what, session, in = *bucket, asked = std::move(query),
                    began_us = env_.steady_us()](size_t /*place*/, client_reply&& reply) {
-    keep_trace(in, who->name, what, began_us, reply);
+    count_request(in, who->name, what, began_us, reply);
     session->seen.take({1, 0}, reply);
     auto r = range_response(to->asked(), reply, asked, in, env_);
     tell_session(r, *session, in);

@@ -29,11 +29,15 @@ const std::vector<route>& all_routes() {
       {page::topology, "/topology", "GET, HEAD", 0, true},
       {page::slow, "/slow", "GET, HEAD", 0, true},
       {page::events, "/events", "GET, HEAD", 0, true},
+      {page::history, "/history", "GET, HEAD", 0, true},
       {page::metrics, "/metrics", "GET, HEAD"},
       {page::openapi, "/openapi.json", "GET, HEAD", 0, false, false, true},
       {page::buckets, "/buckets", "GET, HEAD", 0, true, true},
       {page::range, "/buckets/{bucket}/range", "GET, HEAD", 0, true, true},
       {page::changes, "/buckets/{bucket}/changes", "GET, HEAD", 0, true, true},
+      {page::replicas, "/buckets/{bucket}/replicas", "GET, HEAD", 0, true},
+      {page::largest, "/buckets/{bucket}/largest", "GET, HEAD", 0, true},
+      {page::busiest, "/buckets/{bucket}/busiest", "GET, HEAD", 0, true},
       {page::keys, "/buckets/{bucket}/keys", "GET, HEAD, POST", many_keys_bytes_max, true, true},
       {page::key, "/buckets/{bucket}/keys/{key}", "GET, HEAD, PUT, POST, DELETE", value_bytes_max, true, true},
   };
@@ -44,10 +48,9 @@ const route* find_route(const target& where) {
   const auto& parts = where.parts;
   if (parts.size() >= 3 && parts[0] == "buckets" && parts[2] == "keys")
     return named(parts.size() == 3 || (parts.size() == 4 && parts[3].empty()) ? page::keys : page::key);
-  if (parts.size() == 3 && parts[0] == "buckets" && (parts[2] == "range" || parts[2] == "changes"))
-    return named(parts[2] == "range" ? page::range : page::changes);
+  auto path = parts.size() == 3 && parts[0] == "buckets" ? "/buckets/{bucket}/" + parts[2] : where.path;
   for (const auto& r : all_routes())
-    if (r.path == where.path)
+    if (r.path == path && r.what != page::key)
       return &r;
   return nullptr;
 }

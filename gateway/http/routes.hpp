@@ -20,11 +20,15 @@ enum class page : uint8_t {
   topology,
   slow,
   events,
+  history,
   metrics,
   openapi,
   buckets,
   range,
   changes,
+  replicas,
+  largest,
+  busiest,
   keys,
   key
 };

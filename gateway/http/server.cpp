@@ -3,9 +3,11 @@
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
 #include "gateway/context/event_log.hpp"
+#include "gateway/context/node_status.hpp"
 #include "gateway/context/protected_mode.hpp"
 #include "gateway/http/data_service.hpp"
 #include "gateway/http/guard.hpp"
+#include "gateway/http/history.hpp"
 #include "gateway/http/listener.hpp"
 #include "gateway/http/login.hpp"
 #include "gateway/http/openapi.hpp"
@@ -107,6 +109,14 @@ struct server::implementation {
       return to->answer(make_response(asked, status::ok, "application/json", slow_requests(env, *who)));
     case page::events:
       return to->answer(make_response(asked, status::ok, "application/json", env.opts().events->json() + "\n"));
+    case page::history:
+      return to->answer(history_for(env, *to));
+    case page::replicas:
+      return data.tell_replicas(to, who);
+    case page::largest:
+      return data.find_largest(to, who);
+    case page::busiest:
+      return data.tell_busiest(to, *who);
     case page::openapi:
       return to->answer(make_response(asked, status::ok, "application/json", std::string(openapi_text)));
     case page::buckets:
@@ -163,7 +173,7 @@ struct server::implementation {
 
   void tell_status(const exchange_ptr& to) {
     ask(&node_calls::status, [this, to](std::string json) {
-      json = env.opts().events->with_backup(std::move(json));
+      json = completed_status(std::move(json), *env.opts().events, env.vitals.recent_failures(env));
       auto known = !json.empty();
       to->answer(make_response(to->asked(), known ? status::ok : status::service_unavailable, "application/json",
                                known ? std::move(json) : R"({"error":"the status timed out"})"));

@@ -60,9 +60,16 @@ std::string slow_requests(const resp::environment& env, const acl::user& who) {
                       {"client_name", x->client_name},
                       {"user", x->user},
                       {"explained", explained_json(x->explained.get())}});
+  auto of_peers = ordered_json::array();
+  for (const auto& node : env.view().nodes)
+    for (const auto& x : node.id != env.opts().self ? env.vitals.board.details_of(node.id).slow
+                                                    : std::vector<resp::shared_slow_request>{})
+      of_peers.push_back(
+          {{"node", node.name}, {"ended_s", x.ended_s}, {"micros", x.micros}, {"text", x.text}, {"client", x.client}});
   ordered_json all{{"slower_than_us", env.logs.slow.slower_than_us.load()},
                    {"requests", std::move(requests)},
-                   {"traces", std::move(traces)}};
+                   {"traces", std::move(traces)},
+                   {"of_peers", std::move(of_peers)}};
   return json_text(all) + "\n";
 }
 

@@ -5,6 +5,7 @@
 #include "gateway/context/change_poll.hpp"
 #include "gateway/context/event_log.hpp"
 #include "gateway/context/key_scan.hpp"
+#include "gateway/context/node_status.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
@@ -105,9 +106,8 @@ struct node_visitor {
   void answer_busy() const { answer(failed_reply(errc::busy, "too many passwords are being checked: try again")); }
 
   void operator()(status_request) const {
-    backend.status([events = env.opts().events, then = with_text()](std::string status) {
-      then(events->with_backup(std::move(status)));
-    });
+    backend.status([events = env.opts().events, failures = env.vitals.recent_failures(env), then = with_text()](
+                       std::string status) { then(completed_status(std::move(status), *events, failures)); });
   }
   void operator()(sync_point_request x) const { backend.sync_point(x.id, with_text()); }
   void operator()(const repair_order& x) const { backend.repair(x, with_text()); }
@@ -129,6 +129,12 @@ struct node_visitor {
 
   void operator()(protocol::feed_query& x) const {
     backend.read_changes(std::move(x), [answer = answer](auto found) { answer(reply_of(std::move(found))); });
+  }
+
+  void operator()(inspection& x) const {
+    backend.inspect_keys(std::move(x), [answer = answer](result<inspection_result> found) {
+      answer(found ? reply_with_text(std::move(found->json)) : failed_reply(found.error().why, found.error().text));
+    });
   }
 
   void operator()(script_news& x) const {

@@ -6,6 +6,7 @@
 #include "base/duration_class.hpp"
 #include "gateway/stats/bucket_times.hpp"
 #include "gateway/stats/counter.hpp"
+#include "gateway/stats/hot_keys.hpp"
 #include "gateway/stats/pace.hpp"
 
 #include <array>
@@ -109,6 +110,7 @@ struct alignas(64) statistics {
   std::vector<command_counts> by_command; ///< By command_spec::number.
   bucket_times by_bucket;
   error_counts by_error;
+  request_sampler sampler;
 };
 
 } // namespace crema::gateway::resp

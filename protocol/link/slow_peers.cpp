@@ -45,10 +45,16 @@ bool slow_peers::is_late(const peer& p, monotonic now) const {
 }
 
 void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const {
+  constexpr std::chrono::seconds pause_remembered{5};
   const auto& x = p.last;
+  auto has_paused = 2 * (sending_gap - interval_of(p)) > p.delay;
+  p.paused_at = has_paused ? p.heard : p.paused_at;
+  // A pause also holds up the heartbeats that the process had queued, which looks like a slow link.
+  if (!has_paused && !x.narrow_rate && p.paused_at && p.heard < *p.paused_at + pause_remembered)
+    return;
   if (x.narrow_rate)
     p.cause = "the link carries only " + std::to_string(*x.narrow_rate / 1000) + " KB/s";
-  else if (2 * (sending_gap - interval_of(p)) > p.delay)
+  else if (has_paused)
     p.cause = "its process stalls for " + delay_in_words(sending_gap) + " (lack of CPU, or pauses)";
   else if (2 * x.round_trip < p.delay)
     p.cause = "the link stalls for " + delay_in_words(p.delay) + " (packet loss or congestion)";

@@ -87,6 +87,7 @@ private:
     monotonic delay{}, late_delay{}; // The delay of the last heartbeat, and of the last late one.
     monotonic lag{};                 // The last delay between a third of the limit and the limit.
     std::optional<monotonic> late_at, stayed_late_at;
+    std::optional<monotonic> paused_at; // When its process was last seen to stall.
     monotonic lag_reported_until{};
     monotonic down_until{}; // Until then, the peer counts as down if it is slow.
     lateness lagging, slow;

@@ -63,6 +63,9 @@ public:
   void read_changes(protocol::feed_query /*query*/, std::function<void(protocol::feed_result)> answer) override {
     answer({failure{errc::no_quorum, "this backend has no logs"}});
   }
+  void inspect_keys(inspection /*what*/, std::function<void(result<inspection_result>)> answer) override {
+    answer(fail(errc::no_quorum, "this backend has no replicas"));
+  }
   /// All of a bucket in partition 0, two keys a page.
   void list_keys(key_query query, std::function<void(key_page)> answer) override {
     std::lock_guard lock(mutex_);

@@ -51,6 +51,7 @@ public:
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
   protocol::feed_mark mark_of(vnode_id id) override;
+  result<inspect_reply> inspect_keys(const inspect_request& request) override; // strong_inspection.cpp
   void add_sizes(protocol::size_report& report) const override;
   bool has_paused() const override {
     return catch_ups_.is_due() || sharding_.has_work() || !chores_.empty() || requests_.has_ready();

@@ -76,6 +76,8 @@ std::vector<std::string> peer_exchange::snapshot() {
     append_item(contents.back(), findings_item{findings_item::events_id, {0, std::move(events)}});
   if (auto readers = env_.cluster_clients.encoded(); !readers.empty())
     append_item(contents.back(), findings_item{findings_item::slot_readers_id, {0, std::move(readers)}});
+  append_item(contents.back(),
+              findings_item{findings_item::vitals_id, {0, env_.vitals.board.encoded(env_.opts().self)}});
   return contents;
 }
 
@@ -339,10 +341,13 @@ void peer_exchange::on_note(node_id from, std::string_view note) {
 void peer_exchange::on_tick() {
   env_.census->on_tick(env_.steady_us());
   share_cursors();
+  auto vitals = env_.vitals.on_tick(env_);
   std::lock_guard lock{mutex_};
-  if (auto events = env_.opts().events->take_unshared(); !events.empty())
-    for (auto node : streams_.receivers())
-      send_item(node, findings_item{findings_item::events_id, {0, events}});
+  for (const auto& x : {findings_item{findings_item::events_id, {0, env_.opts().events->take_unshared()}},
+                        findings_item{findings_item::vitals_id, {0, std::move(vitals)}}})
+    if (!x.found.lines.empty())
+      for (auto node : streams_.receivers())
+        send_item(node, x);
   streams_.on_tick(now());
   for (auto x = counts_.begin(); x != counts_.end();)
     x = now() >= x->second.until ? counts_.erase(x) : std::next(x);
@@ -379,6 +384,9 @@ void peer_exchange::apply(node_id from, std::string_view content) {
     } else if (told.id == findings_item::events_id) {
       if (auto learned = env_.opts().events->learn(told.found.lines); !learned)
         env_.opts().log->error("from the gateway of member {}: {}", to_index(from), learned.error().text);
+    } else if (told.id == findings_item::vitals_id) {
+      if (!env_.vitals.board.learn(from, told.found.lines))
+        env_.opts().log->error("from the gateway of member {}: its samples are malformed", to_index(from));
     } else if (findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;

@@ -34,6 +34,8 @@ struct findings_item {
   static constexpr uint64_t events_id = UINT64_MAX - 3;
   /// The lines are from slot_readers::encoded(). Older releases ignore them.
   static constexpr uint64_t slot_readers_id = UINT64_MAX - 4;
+  /// The lines are for vitals_board::learn(). Older releases ignore them.
+  static constexpr uint64_t vitals_id = UINT64_MAX - 5;
 
   uint64_t id = 0; ///< As in the query_item.
   client_findings found;

@@ -316,6 +316,8 @@ TEST_F(Messages, OfAVersionThatIsNotSpokenArriveWithItAndWithoutContent) {
   expect_only_the_version<scrub_request>(system_);
   expect_only_the_version<feed_request>(system_);
   expect_only_the_version<feed_reply>(system_);
+  expect_only_the_version<inspect_request>(system_);
+  expect_only_the_version<inspect_reply>(system_);
   expect_only_the_version<scrub_found>(system_);
   expect_only_the_version<scrub_read>(system_);
   expect_only_the_version<scrub_states>(system_);

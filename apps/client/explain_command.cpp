@@ -1,0 +1,105 @@
+// crema explain: what each replica holds of a key.
+#include "apps/client/any_node.hpp"
+#include "apps/client/redis_url.hpp"
+#include "apps/commands.hpp"
+#include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/status_table.hpp"
+#include "base/text.hpp"
+#include "config/json_text.hpp"
+#include "protocol/topology/topology_costs.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <iostream>
+#include <memory>
+
+namespace crema::cli {
+
+namespace {
+
+using nlohmann::json;
+
+struct explain_options {
+  std::string key, bucket;
+  std::vector<address> nodes;
+  bool json = false;
+};
+
+std::string value_in_words(const json& replica) {
+  constexpr size_t shown_max = 32;
+  auto holds = text_in(replica, "holds");
+  if (holds.empty() || holds == "nothing" || holds == "tombstone")
+    return holds.empty() ? "?" : "(" + holds + ")";
+  if (replica.contains("elements"))
+    return fmt::format("{}, {} elements, {}", holds, number_in(replica, "elements"),
+                       protocol::bytes_in_words(number_in(replica, "bytes")));
+  auto values = list_in(replica, "values");
+  auto text = joined(values, " | ", [](const json& x) {
+    auto beginning = text_in(x, "text");
+    return beginning.size() <= shown_max && number_in(x, "bytes") <= shown_max
+               ? '"' + beginning + '"'
+               : fmt::format("\"{}...\" ({})", beginning.substr(0, shown_max / 2),
+                             protocol::bytes_in_words(number_in(x, "bytes")));
+  });
+  auto siblings = number_in(replica, "siblings");
+  return siblings > values.size() ? fmt::format("{} and {} more", text, siblings - values.size()) : text;
+}
+
+std::string format_replicas(const std::string& key, const json& told) {
+  auto is_strong = text_in(told, "mode") == "strong";
+  auto fallbacks = texts_in(told, "fallbacks");
+  auto text = fmt::format("key {} of bucket {} ({}): slot {}, partition {}\npreference list: {}{}\n\n", harmless(key),
+                          harmless(text_in(told, "bucket")), harmless(text_in(told, "mode")), number_in(told, "slot"),
+                          number_in(told, "partition"), harmless(joined(texts_in(told, "preference_list"))),
+                          fallbacks.empty() ? "" : harmless("; then the fallbacks " + joined(fallbacks)));
+  std::vector<std::vector<std::string>> rows{
+      {"node", "role", "state", "version", is_strong ? "log" : "clock", "value"}};
+  for (const auto& x : list_in(told, "replicas")) {
+    auto cell = [&x](const char* name) { return text_in(x, name).empty() ? "-" : text_in(x, name); };
+    auto state = x.contains("hint_for")              ? "hint for " + joined(texts_in(x, "hint_for"))
+                 : text_in(x, "state") != "complete" ? text_in(x, "state")
+                 : field_in(x, "behind") == true     ? "behind"
+                                                     : "current";
+    rows.push_back(
+        {cell("node"), cell("role"), state, cell("version"), cell(is_strong ? "log" : "clock"), value_in_words(x)});
+  }
+  auto agreement = text_in(told, "agreement");
+  return text + format_table(rows, "") + "\n" +
+         (agreement == "agree"    ? "all replicas agree\n"
+          : agreement == "differ" ? "the replicas differ\n"
+                                  : "not every replica could be asked\n");
+}
+
+int explain_key(const explain_options& options) {
+  node_search search{options.nodes, call_timeout};
+  while (auto client = search.next({"SELECT", options.bucket.empty() ? db_of_url_or("0") : options.bucket})) {
+    auto reply = client->call({"KV.REPLICAS", options.key});
+    if (reply && !reply->is_error()) {
+      std::cout << (options.json ? reply->text + "\n" : format_replicas(options.key, parse_json(reply->text)));
+      return exit_ok;
+    }
+    if (reply && reply->text.rfind("ERR unknown command", 0) == 0)
+      return failed("this node runs an older release: name a newer one with --address, or send it KV.EXPLAIN");
+    search.give_up(reply ? reply->text : client->error());
+    if (reply && !may_do_elsewhere(reply->text))
+      break;
+  }
+  return failed(search.why());
+}
+
+} // namespace
+
+void add_explain_command(CLI::App& app, action& chosen) {
+  auto options = std::make_shared<explain_options>();
+  auto* command = app.add_subcommand("explain", "Show where a key lives, and what each replica holds");
+  command->add_option("KEY", options->key, "The key")->required();
+  add_address_option(*command, options->nodes);
+  command->add_option("--bucket", options->bucket, "Name or db of the bucket (default: the db in the URL, or 0)");
+  command->add_flag("--json", options->json, "Print JSON");
+  command->footer(
+      "It asks each replica directly, and repairs nothing.\nExample:\n  crema explain cart:7 --bucket carts");
+  command->callback([options, &chosen] { chosen = [options] { return explain_key(*options); }; });
+}
+
+} // namespace crema::cli

@@ -1,0 +1,325 @@
+#include "gateway/context/verdict.hpp"
+
+#include "base/containers.hpp"
+#include "base/text.hpp"
+#include "config/loose_json.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace crema::gateway {
+
+namespace {
+
+using config::field_in, config::list_in, config::number_in, config::text_in, config::texts_in;
+using nlohmann::json;
+using name_list = std::vector<std::string>;
+
+/// "n1", "n1 and n2", "n1, n2, n3 and 4 more"
+std::string some_names(name_list names, size_t shown_max = 3) {
+  if (names.size() == 1)
+    return names.front();
+  auto last = names.size() > shown_max ? fmt::format("{} more", names.size() - shown_max) : names.back();
+  names.resize(std::min(names.size() - 1, shown_max));
+  return joined(names) + " and " + last;
+}
+
+std::string names_are(const name_list& names, size_t shown_max = 3) {
+  return some_names(names, shown_max) + (names.size() == 1 ? " is" : " are");
+}
+
+std::string counted(uint64_t count, const char* noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+class verdict_writer {
+public:
+  explicit verdict_writer(const json& status)
+      : status_(status), counters_(field_in(status, "counters")), members_(list_in(status, "members")) {}
+
+  json write() {
+    add_outage();
+    add_absent_members();
+    for (const auto& m : members_)
+      add_member(m);
+    add_incidents();
+    add_limits();
+    add_buckets();
+    add_backup();
+    add_notes();
+    std::stable_sort(found_.begin(), found_.end(), [](const auto& a, const auto& b) { return a.rank < b.rank; });
+    constexpr std::array<const char*, 3> words{"failing", "warning", "note"};
+    auto is_failing = !failing_.empty() || has(level::failing);
+    json all{{"level", is_failing            ? "failing"
+                       : has(level::warning) ? "warning"
+                                             : "ok"},
+             {"summary", summary()},
+             {"findings", json::array()}};
+    for (const auto& x : found_) {
+      all["findings"].push_back({{"level", words.at(static_cast<size_t>(x.rank))}, {"text", x.text}});
+      if (x.age_ms)
+        all["findings"].back()["age_ms"] = *x.age_ms;
+    }
+    return all;
+  }
+
+private:
+  enum class level : uint8_t { failing, warning, note };
+  struct finding {
+    level rank;
+    std::string brief, text; // `brief` is for the summary.
+    std::optional<uint64_t> age_ms{};
+  };
+
+  bool has(level rank) const {
+    return any_of(found_, [rank](const finding& x) { return x.rank == rank; });
+  }
+  void add(level rank, const std::string& brief, const std::string& detail = {}, std::optional<uint64_t> age_ms = {}) {
+    found_.push_back({rank, brief, detail.empty() ? brief : brief + ": " + detail, age_ms});
+  }
+  /// A field of the status that is a sentence already.
+  void add_field(level rank, const char* field, const char* brief) {
+    if (auto text = text_in(status_, field); !text.empty())
+      found_.push_back({rank, brief, text});
+  }
+  static std::optional<uint64_t> age_in(const json& x, const char* field) {
+    return x.contains(field) ? std::optional{number_in(x, field)} : std::nullopt;
+  }
+
+  void add_outage() {
+    if (status_.contains("cause"))
+      add_field(level::failing, "cause", "no majority");
+    else
+      add_field(level::warning, "blocked", "a change is blocked");
+    if (none_of(members_, [this](const json& m) { return text_in(m, "name") == text_in(status_, "node"); }))
+      add(level::failing, text_in(status_, "node") + " is no member of the cluster");
+  }
+
+  /// A whole zone is one cause, and so are members that are down for the same reason.
+  void add_absent_members() {
+    constexpr size_t named_max = 12;
+    std::map<std::string, size_t> up_in_zone;
+    for (const auto& m : members_)
+      up_in_zone[text_in(m, "zone")] += text_in(m, "state") == "up" ? 1 : 0;
+    std::map<std::pair<std::string, std::string>, std::vector<json>> groups; // By lost zone, or by reason.
+    for (const auto& m : members_)
+      if (auto zone = text_in(m, "zone"); text_in(m, "state") != "up" && !m.contains("slow")) {
+        auto is_lost = !zone.empty() && up_in_zone[zone] == 0;
+        groups[{is_lost ? zone : "", is_lost ? "" : text_in(m, "why")}].push_back(m);
+      }
+    for (const auto& [key, group] : groups) {
+      name_list names;
+      for (const auto& m : group)
+        names.push_back(text_in(m, "name"));
+      auto is_zone = !key.first.empty() && names.size() > 1;
+      found_.push_back({level::warning, (is_zone ? key.first + " is" : names_are(names)) + " down",
+                        fmt::format("{} down: {}",
+                                    is_zone ? fmt::format("{} ({}) is", key.first, some_names(names, named_max))
+                                            : names_are(names, named_max),
+                                    text_in(group.front(), "why")),
+                        age_in(group.front(), "down_ms")});
+      lacks_members_ = true;
+    }
+  }
+
+  void add_member(const json& m) {
+    auto name = text_in(m, "name"), why = text_in(m, "why");
+    lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
+    if (m.contains("unfit"))
+      add(level::warning, name + " is unfit", text_in(m, "unfit"));
+    if (m.contains("slow"))
+      add(level::warning, name + " is slow", text_in(m, "slow"), age_in(m, "slow_ms"));
+    if (why.find("requests go through") != std::string::npos && text_in(m, "state") == "up")
+      add(level::warning, "the link to " + name + " is broken", why);
+    if (field_in(m, "drained") == true)
+      add(level::warning, name + " is drained", "it serves no clients until `crema ctl undrain " + name + "`");
+  }
+
+  void add_incidents() {
+    for (const auto& x : list_in(status_, "incidents")) {
+      auto name = text_in(x, "name");
+      if (auto damage = text_in(x, "damage"); !damage.empty())
+        add(level::warning, name + " is damaged", damage);
+      if (auto count = number_in(x, "repairs_24h"); count > 0)
+        add(level::warning, name + " has replaced damaged data",
+            counted(count, "time") + " in 24 hours, so check its disk");
+      if (auto count = number_in(x, "restarts_1h"); count > 1)
+        add(level::warning, name + " keeps restarting",
+            counted(count, "time") + " in an hour without an orderly stop, so read its log");
+    }
+    for (const auto& x : list_in(status_, "settings"))
+      found_.push_back({level::warning, "the settings of " + text_in(x, "name") + " differ",
+                        text_in(x, "name") + ": " + text_in(x, "warning")});
+    if (auto errors = number_in(counters_, "scrub_errors"), differences = number_in(counters_, "scrub_differences");
+        errors + differences > 0)
+      add(level::warning, "a disk or memory may be going bad",
+          fmt::format("since this node started, scrubs have found {} between copies and {}",
+                      counted(differences, "difference"), counted(errors, "error")));
+    if (number_in(counters_, "status_unanswered") > 0)
+      add(level::warning, "this status is incomplete", "a part of this node has not answered");
+  }
+
+  /// A finding of the level `failing` makes requests fail, although their buckets have a quorum.
+  void add_limits() {
+    auto is_full = any_of(
+        members_, [](const json& m) { return text_in(m, "disk") == "full" || text_in(m, "disk") == "exhausted"; });
+    add_field(is_full ? level::failing : level::warning, "disks", is_full ? "a disk is full" : "a disk is nearly full");
+    add_field(level::failing, "out_of_memory", "a memory budget is used up");
+    add_field(number_in(counters_, "tombstone_level") > 1 ? level::failing : level::warning, "tombstones",
+              "tombstones pile up");
+    add_field(level::failing, "slow_links", "the links are too slow");
+    if (auto text = text_in(status_, "paused"); !text.empty())
+      found_.push_back({level::warning, "a change is paused", text + "; `crema ctl resume` continues it"});
+    constexpr uint64_t lag_max_ms = 30'000;
+    auto zones = list_in(status_, "zones");
+    for (const auto& x : zones)
+      if (auto lag = number_in(x, "lag_ms");
+          zones.size() > 1 && lag > lag_max_ms && number_in(x, "members_up") == number_in(x, "members"))
+        add(level::warning, fmt::format("{} is {} behind", text_in(x, "name"), format_duration(lag)));
+  }
+
+  /// What is wrong with a strong bucket, without the advice that another finding gives.
+  std::string trouble_of(const json& strong) const {
+    auto keys = [&strong](const char* field) {
+      auto list = text_in(strong, field);
+      auto count = number_in(strong, "partitions");
+      return count == 1 || list == fmt::format("0-{}", count - 1) ? "all keys" : "the keys in partitions " + list;
+    };
+    name_list parts;
+    if (!text_in(strong, "without_quorum").empty())
+      parts.push_back("no quorum, so requests fail for " + keys("without_quorum"));
+    if (!text_in(strong, "read_only").empty())
+      parts.push_back("too few owners are in sync, so writes fail for " + keys("read_only"));
+    auto cure = text_in(strong, "waits_for");
+    auto is_said = [&cure](const finding& x) {
+      return x.text.find(cure) != std::string::npos ||
+             (x.brief == cure.substr(0, cure.find(' ')) + " is slow" && cure.find(';') == std::string::npos);
+    };
+    if (!cure.empty() && none_of(found_, is_said))
+      parts.push_back("waiting for " + cure);
+    return joined(parts, "; ");
+  }
+
+  /// Buckets in the same trouble share a line.
+  void add_buckets() {
+    std::map<std::string, name_list> by_trouble;
+    name_list short_of_copies;
+    auto strong = list_in(status_, "strong"), buckets = list_in(status_, "buckets");
+    for (const auto& b : buckets) {
+      auto name = text_in(b, "name");
+      const auto* row = first_where(strong, [&name](const json& x) { return text_in(x, "bucket") == name; });
+      auto lacks_quorum = row != nullptr && !(text_in(*row, "without_quorum") + text_in(*row, "read_only")).empty();
+      auto trouble = row != nullptr ? trouble_of(*row) : "";
+      if (b.contains("unserved") && !lacks_quorum)
+        trouble = "too few of its owners can be used, so requests fail for some or all keys" +
+                  (trouble.empty() ? "" : "; " + trouble);
+      if (lacks_quorum || b.contains("unserved"))
+        failing_.push_back(name);
+      if (!trouble.empty())
+        by_trouble[trouble].push_back(name);
+      else if (number_in(b, "copies_live") < number_in(b, "copies_wanted"))
+        short_of_copies.push_back(name);
+    }
+    fails_everywhere_ = failing_.size() == buckets.size();
+    for (const auto& [trouble, names] : by_trouble)
+      found_.push_back({level::warning, "", buckets_in_words(names, buckets.size()) + ": " + trouble});
+    if (!short_of_copies.empty() && !lacks_members_)
+      add(level::warning, "replicas are catching up",
+          "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
+  }
+
+  static std::string buckets_in_words(const name_list& names, size_t all) {
+    return names.size() == 1     ? "bucket " + names.front()
+           : names.size() == all ? fmt::format("all {} buckets", all)
+                                 : "buckets " + some_names(names);
+  }
+
+  void add_backup() {
+    const auto& backup = field_in(status_, "backup");
+    if (!backup.is_object())
+      return;
+    auto duration = [&backup](const char* name) { return format_duration(number_in(backup, name)); };
+    auto outcome = text_in(backup, "outcome"), except = text_in(backup, "except");
+    auto text = fmt::format("the last backup {}{}, {} ago", outcome == "failed" ? outcome : "was " + outcome,
+                            except.empty() ? "" : " except for " + except, duration("outcome_age_ms"));
+    if (outcome != "complete")
+      text += backup.contains("age_ms") ? "; the last complete one is " + duration("age_ms") + " old"
+                                        : "; none has been complete";
+    if (field_in(backup, "late") == true)
+      found_.push_back(
+          {level::warning, "the backup is late",
+           fmt::format("{}; the next one is late (expected within {}): check the job that runs `crema backup`", text,
+                       duration("late_after_ms"))});
+    else if (field_in(backup, "failed") == true)
+      found_.push_back(
+          {level::warning, "the last backup is not complete", text + ": see the output of `crema backup`"});
+    else
+      add(level::note, text);
+  }
+
+  void add_notes() {
+    std::map<std::string, name_list> vacating;
+    for (const auto& m : members_)
+      if (m.contains("vacating"))
+        vacating[text_in(m, "vacating")].push_back(text_in(m, "name"));
+    for (const auto& [text, names] : vacating)
+      add(level::note, (names.size() > 1 ? "each of " : "") + some_names(names) + " " + text);
+    for (const char* field : {"uneven_load", "uneven_data", "zone_risks"})
+      for (const auto& text : texts_in(status_, field))
+        add(level::note, text);
+    add_field(level::note, "placement", "");
+    if (auto count = number_in(counters_, "hint_writes"); count > 0)
+      add(level::note, fmt::format("this node keeps {} for owners that could not be reached", counted(count, "write")));
+    if (auto count = number_in(status_, "recent_failures"); count > 0)
+      add(level::note, fmt::format("{} to this node failed in the last minute", counted(count, "request")));
+  }
+
+  std::string summary() const {
+    name_list causes;
+    for (const auto& x : found_)
+      if (x.rank != level::note && !x.brief.empty())
+        causes.push_back(x.brief);
+    auto effect = !failing_.empty()     ? "requests fail in " + (fails_everywhere_ && failing_.size() > 1
+                                                                     ? "all buckets"
+                                                                     : buckets_in_words(failing_, SIZE_MAX))
+                  : has(level::failing) ? "some requests may be refused"
+                                        : "all buckets still serve";
+    if (!causes.empty())
+      return fmt::format("{}{}; {}", causes.front(),
+                         causes.size() > 1 ? ", and " + counted(causes.size() - 1, "more problem") : "", effect);
+    if (!failing_.empty() || has(level::warning))
+      return failing_.empty() ? "a bucket waits for a replica; " + effect : effect;
+    return (members_.size() == 1 ? "the node is" : fmt::format("all {} nodes are", members_.size())) +
+           " up, and all buckets serve";
+  }
+
+  const json& status_;
+  const json& counters_;
+  std::vector<json> members_;
+  std::vector<finding> found_;
+  name_list failing_; // The buckets that lack a quorum for some keys.
+  bool lacks_members_ = false, fails_everywhere_ = false;
+};
+
+} // namespace
+
+json verdict_of(const json& status) { return verdict_writer{status}.write(); }
+
+std::string format_duration(uint64_t ms) {
+  auto s = ms / 1000;
+  if (s == 0)
+    return fmt::format("{} ms", ms);
+  if (s < 60)
+    return fmt::format("{} s", s);
+  if (s < 3600)
+    return fmt::format("{} min {} s", s / 60, s % 60);
+  if (s < 86400)
+    return fmt::format("{} h {} min", s / 3600, s / 60 % 60);
+  return fmt::format("{} d {} h", s / 86400, s / 3600 % 24);
+}
+
+} // namespace crema::gateway
