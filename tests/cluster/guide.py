@@ -27,6 +27,7 @@ from harness import BINARY, SLOWNESS, child_setup, wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 120 * SLOWNESS  # For one command.
+PYTHON = "/usr/bin/python3"  # The one that Debian's packages are for.
 ANY = "…"
 SHOWN_HOME = "/home/user"
 # These change the machine or reach other machines. A block that needs one of them must be marked as not run.
@@ -42,10 +43,10 @@ FORMS = [rf"(?<![\w.]){form}(?!\w|\.\d)" for form in (
     rf"{NUMBER} ?(?:bytes?|[kKMGT]?i?B)",
     rf"{NUMBER} ?%",
     rf"{NUMBER}(?= ?(?:\w+)?/s| (?:\w+ )?(?:a|per) second)",
-    r"(?:(?<=pid )|(?<=process ))\d+",
+    r"(?:(?<=pid )|(?<=process )|(?<=epoch )|(?<=job )|(?<=commit ))\d+",
     r"c[a-z]\d[\w.-]{8,}",  # A context, a session token or a cursor.
     r"[0-9a-f]{8,}(?:-[0-9a-f]+)*",  # An id, a digest or a Unix time.
-    r"v?\d+\.\d+\.\d+(?:-\w+)?",  # A release.
+    r"v?\d\.\d+\.\d+(?:-\w+)?",  # A release.
 )]
 VARYING = re.compile("|".join(f"({form})" for form in FORMS))
 ESCAPE = re.compile(r"\x1b\[[\d;?]*[A-Za-z]")
@@ -180,6 +181,7 @@ class Shell:
             (self.top / folder).mkdir(parents=True)
         for name in ("bin/crema", "home/build/release/crema"):
             (self.top / name).symlink_to(BINARY)
+        (self.top / "bin/python3").symlink_to(PYTHON)
         for name in FORBIDDEN:
             (self.top / "bin" / name).write_text(f"#!/bin/sh\necho '{name}: mark this block as not run'; exit 1\n")
             (self.top / "bin" / name).chmod(0o755)

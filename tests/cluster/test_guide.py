@@ -11,19 +11,20 @@ build/release/crema and copies of config/ and examples/. Everything that the pag
     <!-- setup: COMMANDS -->    Establishes a precondition that the prose states. It may have several lines, and runs like an sh block.
 
 In shown output, `…` stands for any text within a line, and a line that is only `…` for any number of lines. Empty lines and the width of
-white space are ignored. Times, durations, sizes, rates, percentages, ids, tokens, pids and releases are compared by their form
-(guide.FORMS), so a page shows real ones. The fresh directory appears as /home/user.
+white space are ignored. Times, durations, sizes, rates, percentages, ids, tokens, pids, epochs and releases are compared by their
+form (guide.FORMS), so a page shows real ones. The fresh directory appears as /home/user.
 
 No command is repeated: where a reader must wait, the page shows a command that waits. Background jobs must redirect their output.
 
 To see the real output of a page, and with --update to write it into the page:
 
-    python3 -B tests/cluster/guide.py docs/guide/PAGE.md [--update]
+    python3 -B tests/cluster/guide.py docs/guide/quickstart.md [--update]
 """
 
 import os
 import pathlib
 import re
+import subprocess
 import unittest
 
 import guide
@@ -39,13 +40,16 @@ def is_overloaded():
 class Guide(unittest.TestCase):
     TIMEOUT = 400
 
-    def follow(self, text=None):
+    def follow(self, text=None, modules=()):
         """Follows the page that the test is named after.
 
         Pages run with the default timeouts, so a node that an overloaded machine starves can lose its role, which changes the output.
         On such a machine, and only there, a page gets a second attempt from its start.
         """
         require(self, "redis-cli", "redis-server", "curl")
+        for module in modules:
+            if subprocess.run([guide.PYTHON, "-c", f"import {module}"], capture_output=True).returncode != 0:
+                self.skipTest(f"no Python module {module} on this machine")
         text = text or (PAGES / f"{self._testMethodName.removeprefix('test_').replace('_', '-')}.md").read_text(encoding="utf-8")
         try:
             guide.follow(text)
@@ -60,6 +64,9 @@ class Guide(unittest.TestCase):
         page = (guide.ROOT / "README.md").read_text(encoding="utf-8")
         config = re.search(r"```json\n(.*?)```", page, re.DOTALL)[1].replace("\n", " ")
         self.follow(f"<!-- setup: echo '{config}' > config/three-nodes.json -->" + page.removeprefix("# crema"))
+
+    def test_examples(self):
+        self.follow((guide.ROOT / "examples/README.md").read_text(encoding="utf-8"), modules=["redis"])
 
     def test_install(self):
         self.follow()
@@ -77,21 +84,24 @@ class Guide(unittest.TestCase):
         self.follow()
 
     def test_applications(self):
-        self.follow()
+        self.follow(modules=["redis"])
 
     def test_siblings_and_sessions(self):
-        self.follow()
+        self.follow(modules=["redis"])
 
     def test_job_queues(self):
-        self.follow()
+        self.follow(modules=["rq"])
 
     def test_cache(self):
         self.follow()
 
     def test_changes(self):
-        self.follow()
+        self.follow(modules=["redis"])
 
     def test_coming_from_redis(self):
+        self.follow()
+
+    def test_replace_redis_server(self):
         self.follow()
 
     def test_import(self):
@@ -106,7 +116,13 @@ class Guide(unittest.TestCase):
     def test_deploy(self):
         self.follow()
 
+    def test_containers(self):
+        self.follow()
+
     def test_security(self):
+        self.follow()
+
+    def test_tls(self):
         self.follow()
 
     def test_grow(self):
@@ -130,10 +146,16 @@ class Guide(unittest.TestCase):
     def test_restore(self):
         self.follow()
 
+    def test_dump(self):
+        self.follow()
+
     def test_undo(self):
         self.follow()
 
     def test_monitor(self):
+        self.follow()
+
+    def test_alerts(self):
         self.follow()
 
     def test_troubleshooting(self):
@@ -143,7 +165,7 @@ class Guide(unittest.TestCase):
 class Checker(unittest.TestCase):
     def test_every_page_has_a_test(self):
         tested = {name.removeprefix("test_").replace("_", "-") for name in vars(Guide) if name.startswith("test_")}
-        self.assertEqual(tested - {"readme"}, {page.stem for page in PAGES.glob("*.md")})
+        self.assertEqual(tested - {"readme", "examples"}, {page.stem for page in PAGES.glob("*.md")})
 
     def test_only_what_varies_is_compared_by_form(self):
         for shown, output in [("took 19 ms", "took 1 min 2 s"), ("3.1 MiB, 5 %", "900 B, 12 %"), ("(pid 7)", "(pid 4711)"),
