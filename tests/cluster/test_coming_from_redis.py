@@ -1,4 +1,4 @@
-"""Follows docs/guide/coming-from-redis.md to the letter, on four hosts. The commands are read from the page."""
+"""Follows docs/guide/coming-from-redis.md on four hosts and under load, with the commands that the page shows."""
 
 import os
 import pathlib
@@ -36,8 +36,9 @@ def blocks(step, language):
 
 
 def commands(block):
-    """-> (words, index of the host) of each line."""
-    return [(shlex.split(line, comments=True), int(line.rsplit(".", 1)[1]) - 1) for line in block.splitlines()]
+    """-> (words, index of the host) of each line that names its host."""
+    return [(shlex.split(line.removeprefix("$ "), comments=True), int(line.rsplit(".", 1)[1]) - 1)
+            for line in block.splitlines() if "# on " in line]
 
 
 def quoted(text):
@@ -98,7 +99,7 @@ class ComingFromRedis(ClusterCase):
             self.assertIsNone(importer.poll(), log.read_text())
 
         with Writers(old) as writers, open(log, "w") as output:
-            importer = self.begin(*commands(blocks(2, "sh")[0])[0], stdout=output, stderr=output)
+            importer = self.begin(*commands(blocks(2, "console")[0])[0], stdout=output, stderr=output)
             wait_for("in sync")
             with old.client(15) as client:
                 checked(client, every_type("during ", 300))
@@ -115,7 +116,7 @@ class ComingFromRedis(ClusterCase):
             checked(client, [*every_type("before ", 2000), ("FUNCTION", "LOAD", LIBRARY % ("lib", "lib"))])
         nodes = self.start_nodes()
         self.import_under_load(old)
-        self.finish(blocks(3, "sh")[0])
+        self.finish(blocks(3, "console")[0])
 
         application = self.begin([PYTHON, "-c", blocks(3, "python")[0] + APPLICATION], 3, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.addCleanup(application.stdout.close)
@@ -124,7 +125,8 @@ class ComingFromRedis(ClusterCase):
         def write(number):
             print(number, file=application.stdin, flush=True)
             return application.stdout.readline().strip()
-        used = wait_until(lambda: (host := write(0)) == self.finish(blocks(4, "sh")[0]).split()[0] and host, PATIENCE, "the master is used")
+        [ask] = blocks(4, "console")
+        used = wait_until(lambda: (host := write(0)) == self.finish(ask).split()[0] and host, PATIENCE, "the master is used")
         [master] = [node for node in nodes if node.host == used]
         master.kill()
         self.assertIn(write(1), [node.host for node in nodes.running()])
