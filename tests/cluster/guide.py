@@ -47,13 +47,15 @@ FORMS = [rf"(?<![\w.]){form}(?!\w|\.\d)" for form in (
     r"c[a-z]\d[\w.-]{8,}",  # A context, a session token or a cursor.
     r"[0-9a-f]{8,}(?:-[0-9a-f]+)*",  # An id, a digest or a Unix time.
     r"v?\d\.\d+\.\d+(?:-\w+)?",  # A release.
+    r"n\d:\d{1,3}(?: n\d:\d{1,3})*",  # The version and the clock of a replica.
+    r"(?<=current )\d+\.\d+ \d+\.\d+",  # The version and the log position of a replica.
 )]
 VARYING = re.compile("|".join(f"({form})" for form in FORMS))
 ESCAPE = re.compile(r"\x1b\[[\d;?]*[A-Za-z]")
 # redis-cli prints the time of a slow reply, and the shell reports jobs that have ended.
 NOISE = re.compile(r"\([\d.]+s\)|\[\d+\][+-]? +(Done|Exit|Killed|Terminated|Interrupt|Stopped).*|.*: line \d+: +\d+ (Killed|Terminated).*")
 PART = re.compile(r"^<!-- setup:(?P<setup>.*?)-->"
-                  r"|^(?:<!-- (?P<mark>not run|file): (?P<argument>[^\n]*\S) -->\s*?\n)?"
+                  r"|^(?:<!-- (?P<mark>not run|file|output varies): (?P<argument>[^\n]*\S) -->\s*?\n)?"
                   r"(?P<indent> *)```(?P<language>\w*)\n(?P<body>.*?)^ *```", re.DOTALL | re.MULTILINE)
 
 
@@ -95,6 +97,8 @@ def steps(page):
             found.append(Step(first, "\n".join([f"cat > {part['argument']} <<'END_OF_FILE'", *lines, "END_OF_FILE"])))
         elif not part["mark"] and part["language"] == "sh":
             found.append(Step(first, "\n".join(lines)))
+        elif part["mark"] == "output varies":
+            found += [Step(step.line, step.command) for step in prompts(lines, first, part["indent"])]
         elif not part["mark"] and part["language"] == "console":
             found += prompts(lines, first, part["indent"])
     return found

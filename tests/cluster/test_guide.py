@@ -7,12 +7,13 @@ build/release/crema and copies of config/ and examples/. Everything that the pag
                                 `|` or `&&`, and through a here-document. It may fail only if the page shows some of its output.
     ```sh                       Every command must exit with 0. The output is not compared.
     <!-- not run: REASON -->    Before a block that needs systemd, several hosts, a build, a container engine or S3.
+    <!-- output varies: WHY --> Before a console block that shows one outcome of a race, as the prose says. It runs like an sh block.
     <!-- file: NAME -->         Before a block of any language that the prose tells the reader to save under this name.
     <!-- setup: COMMANDS -->    Establishes a precondition that the prose states. It may have several lines, and runs like an sh block.
 
 In shown output, `…` stands for any text within a line, and a line that is only `…` for any number of lines. Empty lines and the width of
-white space are ignored. Times, durations, sizes, rates, percentages, ids, tokens, pids, epochs and releases are compared by their
-form (guide.FORMS), so a page shows real ones. The fresh directory appears as /home/user.
+white space are ignored. Times, durations, sizes, rates, percentages, ids, tokens, pids, epochs, clocks and releases are compared by
+their form (guide.FORMS), so a page shows real ones. The fresh directory appears as /home/user.
 
 No command is repeated: where a reader must wait, the page shows a command that waits. Background jobs must redirect their output.
 
@@ -196,6 +197,7 @@ class Checker(unittest.TestCase):
                                 ("```sh\nfalse\ntrue\n```", "exit code 1"),
                                 ("```sh\nsudo true\n```", "mark this block as not run"),
                                 ("```sh\nexit\n```", "does not return to the prompt"),
+                                ("<!-- output varies: a race -->\n```console\n$ echo one; false\ntwo\n```", "exit code 1"),
                                 ("<!-- setup: false -->", "exit code 1")]:
             with self.assertRaisesRegex(AssertionError, complaint):
                 guide.follow(page)
