@@ -175,6 +175,8 @@ bool backup_run::saves_pages(const saved_bucket& bucket) const {
 bool backup_run::save_bucket(size_t number) {
   auto& bucket = point_.buckets[number];
   method how{text_in(bucket.settings, "mode") == "strong", {}};
+  if (o_.follow && how.by_snapshots && stays_empty(number))
+    return true;
   auto last = try_bucket(number, how);
   for (auto tries = 1; last == outcome::try_again && tries < snapshot_tries_max; ++tries) {
     progress_->clear();
@@ -200,6 +202,17 @@ bool backup_run::save_bucket(size_t number) {
   bucket.is_estimated = o_.follow; // A count reads the names of all saved keys.
   bucket.keys = estimated_keys_[bucket.name()];
   return o_.follow || count_keys(number);
+}
+
+/// The unused dbs of `crema serve` have no feed, and snapshots of their partitions would be most of a point's work.
+bool backup_run::stays_empty(size_t number) {
+  const auto& bucket = point_.buckets[number];
+  const auto& chain = chains_[number];
+  if (bucket.whole || bucket.has_pages || chain.back()->keys > 0 || chain.back()->is_partial() ||
+      estimated_keys_[bucket.name()] > 0 || !nodes_.select(bucket.name()))
+    return false;
+  auto told = nodes_.ask_all({{"DBSIZE"}}, false);
+  return told && told->front().what == resp_reply::kind::integer && told->front().integer == 0;
 }
 
 bool backup_run::count_keys(size_t number) {

@@ -76,6 +76,7 @@ private:
                    std::vector<std::string>& feed, coverage& covered);
   /// True if the bucket is strong, has a feed, and may be read by snapshots.
   bool saves_pages(const saved_bucket& bucket) const;
+  bool stays_empty(size_t number);
   bool discard_parts(saved_bucket& bucket);
   /// Counts the keys of a bucket with a gap, of which some come from earlier backups.
   bool count_keys(size_t number);

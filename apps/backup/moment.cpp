@@ -97,6 +97,10 @@ bool take_time_of_day(time_text& in, typed_moment& x) {
 }
 
 bool take_zone(time_text& in, typed_moment& x) {
+  if (auto printed = in; !printed.letters().empty() && printed.take("(")) { // As from moment_with_zone().
+    in = printed;
+    return take_zone(in, x) && x.offset_s && in.take(")");
+  }
   if (in.take("z") || in.take("utc") || in.take("gmt"))
     x.offset_s = 0;
   if (auto is_west = in.take("-"); is_west || in.take("+")) {

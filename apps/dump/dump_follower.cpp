@@ -6,6 +6,7 @@
 #include "apps/dump/text_output.hpp"
 #include "apps/transfer/feed_client.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "config/json_reader.hpp"
 
@@ -46,7 +47,8 @@ public:
     if (is_stopped && o_.until_caught_up)
       return failed("interrupted before it had caught up");
     if (!o_.quiet)
-      std::cerr << fmt::format("{} after {} changes\n", is_stopped ? "stopped" : "caught up", changes_);
+      std::cerr << fmt::format("{} after {}\n", is_stopped ? "stopped" : "caught up",
+                               protocol::number(changes_, "change"));
     return exit_ok;
   }
 
@@ -370,7 +372,7 @@ private:
     shown_at_ = clock::now();
     auto lag = complete_ms_ == 0 ? std::string{round.state == "more" ? "still listing the keys" : "waiting"}
                                  : fmt::format("lag {:.1f} s", static_cast<double>(lag_ms) / 1000);
-    auto line = fmt::format("{} changes, {}{}", changes_, lag,
+    auto line = fmt::format("{}, {}{}", protocol::number(changes_, "change"), lag,
                             round.cause.empty() || lag_ms < usual_lag_ms ? "" : "; " + harmless(round.cause));
     shows_in_place_ = is_terminal;
     std::cerr << (is_terminal ? "\r\x1b[K" + line : line + "\n");

@@ -83,6 +83,7 @@ change_poll::next change_poll::take(protocol::feed_result found, const environme
     told.failed = failure{errc::too_big, "the pattern takes too long to match: use a shorter one, or a lower count"};
   if (told.failed || !told.changes.empty() || env.steady_us() >= until_us_ || env.sends_clients_away())
     return next::answer;
+  pauses_ += told.reached == protocol::feed_result::state::more ? 0 : 1;
   return told.reached == protocol::feed_result::state::more ? next::call : next::pause;
 }
 

@@ -10,8 +10,8 @@ namespace crema::gateway::resp {
 
 class change_poll {
 public:
-  /// The pause between two calls that find nothing.
-  static constexpr std::chrono::milliseconds pause{40};
+  /// The pause between two calls that find nothing. It is longer for a consumer that has been idle for a second.
+  std::chrono::milliseconds pause() const { return std::chrono::milliseconds{pauses_ <= 25 ? 40 : 120}; }
 
   struct options {
     std::string_view cursor; ///< "0", "$", or from an earlier reply.
@@ -32,6 +32,7 @@ public:
   protocol::feed_result told;
 
 private:
+  uint64_t pauses_ = 0;
   std::string pattern_;
   uint64_t count_ = 0, until_us_ = 0;
   bool begins_now_ = false;

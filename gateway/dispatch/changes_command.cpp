@@ -121,7 +121,7 @@ struct polling {
         return true;
       }
       next = poll.take(std::move(*done.reply.feed), env, **who, *bucket);
-      pause_ends_us = env.steady_us() + static_cast<uint64_t>(std::chrono::microseconds{change_poll::pause}.count());
+      pause_ends_us = env.steady_us() + static_cast<uint64_t>(std::chrono::microseconds{poll.pause()}.count());
     }
     if (next == change_poll::next::answer || has_hung_up) {
       write_result(done.out, poll.told);

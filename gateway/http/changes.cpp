@@ -131,7 +131,7 @@ struct data_service::changes : std::enable_shared_from_this<changes> {
       return to->answer(make_response(to->asked(), status::ok, "application/json", body_of_feed(poll.told)));
     if (next == change_poll::next::call)
       return call();
-    service.node_.after(change_poll::pause, [self = shared_from_this()] { self->call(); });
+    service.node_.after(poll.pause(), [self = shared_from_this()] { self->call(); });
   }
 };
 

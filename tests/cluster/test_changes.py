@@ -67,7 +67,7 @@ class Items(FeedCase):
     def test_a_blocked_call_ends_with_a_key_that_it_wants_and_may_read(self):
         cluster = self.feeding("plain")
         n1, n2, _ = cluster
-        self.write(n1, 0, [("ACL", "SETUSER", "ann", "on", "nopass", "~ann:*", "+@read")])
+        self.write(n1, 0, [("ACL", "SETUSER", "ann", "on", "nopass", "~ann:*", "+@read", "(~bob:* +set)")])
         cursor = n1.ask("KV.CHANGES", "$")[0]
         self.assertEqual(n2.ask("KV.CHANGES", cursor, "BLOCK", 50)[1:3], [[], b"end"])
         with n1.client(timeout=SOON) as ann:
@@ -79,6 +79,10 @@ class Items(FeedCase):
             ann.socket.sendall(resp.encode(("KV.CHANGES", cursor, "BLOCK", 0, "MATCH", "none")))
             self.write(n1, 0, [("ACL", "SETUSER", "ann", "-kv.changes")])
             self.assert_error(ann.read_reply(), "NOPERM")
+        with n1.client(timeout=SOON) as waiting:
+            waiting.socket.sendall(resp.encode(("KV.CHANGES", cursor, "BLOCK", 0, "MATCH", "none")))
+            self.crema(cluster, "ctl", "bucket", "set", "plain", "keep_changes_s=0")
+            self.assert_error(waiting.read_reply(), "ERR", "has no change feed")
 
     def test_http_has_the_same_feed(self):
         node = self.feeding("one", size=1)["n1"]

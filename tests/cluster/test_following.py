@@ -151,6 +151,22 @@ class Backups(FollowCase):
             self.assertTrue(contents(node.port, db + 2) == contents(node.port, db), name)
         self.assertEqual(self.stop(follower), "")
 
+    def test_a_file_that_goes_bad_meanwhile_is_not_built_on(self):
+        cluster = self.feeding("one", size=1)
+        node = cluster["n1"]
+        self.write(node, 0, [("SET", i, os.urandom(50)) for i in range(300)])
+        self.start(cluster, "backup", "saved", "--follow", "--every", 1, "--quiet", "--bucket", "one")
+        for harm in (lambda x: x.write_bytes(bytes(x.stat().st_size)), lambda x: x.unlink()):
+            self.next_point(cluster)
+            files = sorted((cluster.directory / "saved").glob("*/*.values.zst"))
+            harm(files[-1])
+            wait_until(lambda files=files: max((cluster.directory / "saved").glob("*/*.values.zst"), default=files[0]) > files[-1],
+                       SOON, "the bucket is saved anew")
+            self.crema(cluster, "restore", "saved", "--at", self.next_point(cluster)["backup"], "--bucket", "one", "--into", 1,
+                       "--exact", "--yes")
+            self.assertTrue(contents(node.port, 1) == contents(node.port))
+            self.crema(cluster, "ctl", "bucket", "drop", 1, "--yes")
+
     def test_following_needs_the_feed_of_each_bucket_with_keys(self):
         cluster = self.feeding("plain", "one", size=1)
         self.crema(cluster, "ctl", "bucket", "set", "plain", "keep_changes_s=0")
@@ -227,6 +243,63 @@ class Dumps(FollowCase):
         self.assertTrue(contents(port, 2) == held)
         with resp.Client(port) as redis:
             self.assertEqual(redis.call("DBSIZE"), 0)
+
+    def test_changes_that_redis_has_not_taken_come_again_after_both_programs_are_interrupted(self):
+        cluster = self.feeding("one", size=1)
+        server, port = self.redis_server()
+        reader, options = ["redis-cli", "-p", str(port), "--pipe"], ("--format", "resp")
+        self.write(cluster["n1"], 0, [("SET", "first", 1)])
+        dump, target = self.piped(cluster, reader, *options)
+        wait_until(lambda: contents(port), SOON, "Redis follows")
+        server.send_signal(signal.SIGSTOP)
+        self.write(cluster["n1"], 0, [("SET", i, "v" * 100) for i in range(2000)])
+        wait_until(lambda: "2001 changes" in dump.stderr.readline(), SOON, "the dump has written them")
+        time.sleep(2.5)  # The cursor file is written once a second.
+        for process in target, dump:
+            process.kill()
+            process.wait()
+        server.send_signal(signal.SIGCONT)
+        with resp.Client(port) as redis:
+            redis.call("CLIENT", "KILL", "TYPE", "normal")
+            redis.call("DEL", *range(1000, 2000))  # As if they had never arrived.
+        self.catch_up(cluster, reader, *options)
+        self.assertTrue(contents(port) == contents(cluster["n1"].port))
+
+    def test_it_outlasts_a_dropped_bucket_and_a_full_cache_and_keeps_the_sibling_that_lasts(self):
+        source, standby = (self.feeding("carts", "one", size=1) for _ in range(2))
+        node, reader = source["n1"], self.words(standby, "load", "-")
+        for cluster in source, standby:
+            self.crema(cluster, "ctl", "bucket", "set", "one", "maxmemory=1mb", "maxmemory_policy=allkeys-lru")
+        self.write(node, 0, [("KV.PUT", "k", "lasting"), ("KV.PUT", "k", "brief", "PX", 100_000)])
+        self.assertIn(b"lasting", self.crema(source, "dump", "--follow", "--until-caught-up", "--format", "resp")[0])
+        for round_number in range(3):
+            self.write(node, 1, [("SET", f"{round_number}:{i}", "v" * 1000) for i in range(1500)] + [("SET", "newest", round_number)])
+            self.catch_up(source, reader)
+            if round_number == 0:
+                self.crema(source, "ctl", "bucket", "create", "later", "db=5", "keep_changes_s=600")
+            if round_number == 1:
+                self.crema(source, "ctl", "bucket", "drop", "later", "--yes")
+        self.assertGreater(standby["n1"].ask("DBSIZE", db=1), 500)
+
+    def test_it_follows_large_values_while_their_owner_leaves(self):
+        cluster = self.feeding("plain", size=4)
+        n1, standby = cluster["n1"], self.feeding("plain", size=1)
+        dump, _ = self.piped(cluster, self.words(standby, "load", "-"), "--quiet")
+        self.write(n1, 0, [("SET", i, "x" * 70_000) for i in range(20)])
+        with self.load([n1], 0, lambda dice: [("SET", dice.randrange(20), str(dice.random()) * 4000)]):
+            for words in ("plan", "leave", "n4"), ("commit",), ("jobs", "--watch"):
+                self.crema(cluster, "ctl", *words)
+        wait_until(lambda: dump.poll() is not None or contents(standby["n1"].port) == contents(n1.port), SOON, "the copy is equal")
+        self.assertIsNone(dump.poll())
+
+    def test_it_ends_without_a_dead_member_only_on_request(self):
+        cluster = self.feeding("talks")
+        self.write(cluster["n1"], 0, [("SET", "a", 1)])
+        cluster["n3"].kill()
+        cluster.wait_down("n3", SOON)
+        words = ("dump", "--follow", "--until-caught-up", "--timeout", 2)
+        self.assertRegex(self.crema(cluster, *words, code=1)[1], "n3 cannot be asked.*--reachable")
+        self.assertIn("n3 cannot be asked", self.crema(cluster, *words, "--reachable")[1])
 
     def test_a_file_is_continued_behind_its_last_whole_page(self):
         cluster = self.feeding("one", size=1)

@@ -53,9 +53,10 @@ TEST(Moment, TakesTheUsualSpellings) {
   ::setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
   ::tzset();
   constexpr uint64_t at = 1'799'154'120'000, now = at + 600'000; // 2027-01-05 14:02 and 14:12 CET.
-  for (const auto* text : {"14:02", "14:02:00", "2:02pm", "2:02 PM", "today 14:02", "2027-01-05 14:02",
-                           "2027/1/5 14:02:00.000", "13:02 UTC", "2027-01-05T13:02:00Z", "2027-01-05T08:02:00-05:00",
-                           "2027-01-05 14:02 +0100", "10 minutes ago", "10m ago", "-10min", "now-600s", "@1799154120"})
+  for (const auto* text :
+       {"14:02", "14:02:00", "2:02pm", "2:02 PM", "today 14:02", "2027-01-05 14:02", "2027/1/5 14:02:00.000",
+        "13:02 UTC", "2027-01-05T13:02:00Z", "2027-01-05T08:02:00-05:00", "2027-01-05 14:02 +0100",
+        "2027-01-05 14:02:00 CET (+0100)", "10 minutes ago", "10m ago", "-10min", "now-600s", "@1799154120"})
     EXPECT_EQ(parse_moment_ms(text, now), at) << text;
   EXPECT_EQ(parse_moment_ms("yesterday 14:02", now), at - 86'400'000);
   EXPECT_EQ(parse_moment_ms("14:30", now), at + 28 * 60'000 - 86'400'000);
