@@ -97,6 +97,8 @@ private:
   std::string clock_in_words(const dot_clock& clock) const {
     constexpr size_t ranges_max = 8;
     auto ranges = clock.ranges();
+    std::stable_sort(ranges.begin(), ranges.end(),
+                     [this](const auto& a, const auto& b) { return issuer_of(a.replica) < issuer_of(b.replica); });
     auto is_cut = ranges.size() > ranges_max;
     ranges.resize(std::min(ranges.size(), ranges_max));
     auto text = joined(ranges, " ", [this](const protocol::dot_range& x) {

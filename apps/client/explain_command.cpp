@@ -4,6 +4,7 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "protocol/topology/topology_costs.hpp"
@@ -32,7 +33,7 @@ std::string value_in_words(const json& replica) {
   if (holds.empty() || holds == "nothing" || holds == "tombstone")
     return holds.empty() ? "?" : "(" + holds + ")";
   if (replica.contains("elements"))
-    return fmt::format("{}, {} elements, {}", holds, number_in(replica, "elements"),
+    return fmt::format("{}, {}, {}", holds, protocol::number(number_in(replica, "elements"), "element"),
                        protocol::bytes_in_words(number_in(replica, "bytes")));
   auto values = list_in(replica, "values");
   auto text = joined(values, " | ", [](const json& x) {

@@ -29,7 +29,8 @@ json brief_members(std::vector<json> members) {
       m.erase(name);
   }
   auto heard = members;
-  erase_if(heard, [](const json& m) { return text_in(m, "release").empty(); });
+  erase_if(heard,
+           [](const json& m) { return text_in(m, "state").rfind("up", 0) != 0 || text_in(m, "release").empty(); });
   for (const std::string name : {"zone", "weight", "message_version", "release"}) {
     const auto& known = name == "zone" || name == "weight" ? members : heard;
     if (all_of(known, [&](const json& m) { return m.value(name, json{}) == known.front().value(name, json{}); }))

@@ -324,7 +324,7 @@ void add_topology(json& status, const json& topology) {
     return;
   status["change"] =
       fmt::format("{} (job {}, {})", joined(texts_in(job, "changes"), ", "), number_in(job, "id"), phase_of(topology));
-  auto done = done_of(job), waiting = waiting_of(job);
+  auto done = done_of(job), waiting = copying_of(job).empty() ? waiting_of(job) : copying_of(job);
   auto to_get = number_in(job, "vnodes_to_get");
   auto bar = to_get > 0 ? progress_bar(number_in(job, "vnodes_got"), to_get) + "  " : "";
   if (auto text = bar + done + pace_of(job) + (done.empty() || waiting.empty() ? "" : "; ") + waiting; !text.empty())

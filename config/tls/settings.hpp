@@ -1,4 +1,4 @@
-// The section "tls" of the configuration: what is encrypted, and with which files (docs/guide/security.md).
+// The section "tls" of the configuration: what is encrypted, and with which files (docs/guide/tls.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. How to load them: docs/guide/troubleshooting.md, "Monitoring".
+# Alert rules for Prometheus. How to load them: docs/guide/alerts.md.
 #
 #   page    requests fail, or are about to: get up
 #   ticket  the cluster serves its clients, but something will not heal by itself: look at it by day
@@ -29,7 +29,7 @@ groups:
           summary: >-
             {{ $value }} strong partitions have no quorum, so that requests for their keys fail: `crema ctl status` shows
             what they wait for.
-          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+          docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaStrongPartitionsReadOnly
         expr: max without (instance) (crema_node_strong_partitions_read_only) > 0
@@ -39,7 +39,7 @@ groups:
           summary: >-
             {{ $value }} strong partitions have fewer owners in sync than min_in_sync, so that writes to their keys fail:
             `crema ctl status` shows what they wait for.
-          docs: docs/guide/consistency.md#strong-buckets
+          docs: docs/reference/guarantees.md#strong-buckets
 
       - alert: CremaMemberSlow
         expr: crema_node_members_slow > 0
@@ -69,7 +69,7 @@ groups:
           summary: >-
             {{ $labels.instance }} cannot serve because of its disk, its ring or a stuck thread: `crema ctl status` shows the
             cause under unfit. Repair the disk, or restart or replace the node.
-          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+          docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaMemberDamaged
         # The other members report it. A node that can repair itself begins within seconds.
@@ -99,7 +99,7 @@ groups:
           summary: >-
             The clocks of the members that {{ $labels.instance }} reaches disagree, so that it refuses keys with an expiry in strong
             buckets: set the clocks, or start the members that `crema ctl status` shows as down.
-          docs: docs/guide/deploy.md#clocks
+          docs: docs/reference/deployment.md#clocks
 
       - alert: CremaDiskAlmostFull
         expr: crema_node_disk_level == 1
@@ -143,7 +143,7 @@ groups:
           summary: >-
             Only {{ $value }} of the nodes answer Prometheus: start those that `crema ctl status` shows as down,
             or, if it shows none, look at the scrape job.
-          docs: docs/guide/deploy.md#starting-and-stopping
+          docs: docs/reference/deployment.md#starting-and-stopping
 
       - alert: CremaClientsTurnedAway
         expr: increase(crema_clients_rejected_total[5m]) > 10
@@ -153,7 +153,7 @@ groups:
           summary: >-
             {{ $labels.instance }} has no room for more clients: see with `redis-cli CLIENT LIST` who has so many connections,
             and close these or raise limits.max_clients.
-          docs: docs/guide/deploy.md#sizing
+          docs: docs/reference/deployment.md#sizing
 
       - alert: CremaClientsNearLimit
         expr: crema_clients_connected / crema_clients_max > 0.9
@@ -163,7 +163,7 @@ groups:
           summary: >-
             {{ $value | humanizePercentage }} of the clients that {{ $labels.instance }} takes are there: see with
             `redis-cli CLIENT LIST` who has so many connections, and close these or raise limits.max_clients.
-          docs: docs/guide/deploy.md#sizing
+          docs: docs/reference/deployment.md#sizing
 
       - alert: CremaDiskFillsUp
         expr: predict_linear(crema_node_disk_free_bytes[6h], 3 * 86400) < 0 and crema_node_disk_free_bytes < 100e9
@@ -183,7 +183,7 @@ groups:
           summary: >-
             The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off, so that one more wrong clock may mislead all
             members: run NTP there until clock_ahead_ms in `crema ctl status` is near 0.
-          docs: docs/guide/deploy.md#clocks
+          docs: docs/reference/deployment.md#clocks
 
       - alert: CremaCertificateEnds
         expr: (crema_certificate_end_timestamp_seconds > 0) - time() < 21 * 86400
@@ -192,7 +192,7 @@ groups:
           summary: >-
             The certificate of {{ $labels.instance }} or an authority above it ends in {{ $value | humanizeDuration }}: replace the one
             that the node's log names, then check with `crema ctl status` that all members are up.
-          docs: docs/guide/security.md#renewing-certificates
+          docs: docs/guide/tls.md#renewing-certificates
 
       - alert: CremaNotWatched
         # Of members that have no target nobody hears when they are down.
@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: >-
             The cluster has {{ $value }} members, and Prometheus asks fewer: add those that `crema ctl status` shows to the targets.
-          docs: docs/guide/troubleshooting.md#monitoring
+          docs: docs/guide/alerts.md
 
       - alert: CremaChangePaused
         expr: max without (instance) (crema_node_change_paused) > 0
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: >-
             The copies of an absent member cannot be restored: `crema ctl status` shows the reason under vacating.
-          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+          docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaMemberVacated
         expr: max without (instance) (crema_node_members_vacated) > 0
@@ -251,7 +251,7 @@ groups:
           summary: >-
             Zone {{ $labels.zone }} is {{ $value | humanizeDuration }} behind: see with `crema ctl status` whether its members are up,
             and check the link to it.
-          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+          docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaBackupLate
         # A node that was cut off may not know of the last backup, so all nodes have to agree.
@@ -289,7 +289,7 @@ groups:
           summary: >-
             {{ $labels.member }} has started {{ $value }} times in an hour without an orderly stop: `crema ctl status` lists it
             under incidents. Its log or that of the kernel has the cause.
-          docs: docs/guide/troubleshooting.md#log-messages
+          docs: docs/reference/logs.md#log-messages
 
       - alert: CremaMemberUnreachable
         # All nodes answer Prometheus, but one does not hear another, or has not heard it since its own start.
@@ -303,7 +303,7 @@ groups:
           summary: >-
             {{ $labels.instance }} hears nothing from member {{ $labels.peer }}: see with `crema ctl status` why,
             and start the member or open its peer_port.
-          docs: docs/guide/troubleshooting.md#log-messages
+          docs: docs/reference/logs.md#log-messages
 
       - alert: CremaCopiesStandStill
         # After a lost disk, or in a change of the members.
@@ -314,7 +314,7 @@ groups:
           summary: >-
             {{ $labels.instance }} lacks {{ $value }} vnodes and copies nothing: start the member that `crema ctl jobs` or the
             node's log waits for, or let a paused change go on with `crema ctl resume`.
-          docs: docs/guide/troubleshooting.md#what-repairs-itself
+          docs: docs/reference/failures.md#what-repairs-itself
 
       - alert: CremaOwnersDiffer
         # No news while a member is down or being filled. One that comes back has half an hour to catch up.
@@ -329,7 +329,7 @@ groups:
           summary: >-
             Some writes have not reached all their owners for {{ $value | humanizeDuration }}: see with `crema ctl sync-point`
             who lacks them, and look at that node's log and disk.
-          docs: docs/guide/troubleshooting.md#what-repairs-itself
+          docs: docs/reference/failures.md#what-repairs-itself
 
       - alert: CremaStrongOwnersLag
         expr: |
@@ -343,7 +343,7 @@ groups:
           summary: >-
             {{ $value }} copies of strong partitions are not in sync, so the next fault may cost a quorum: look at the log and
             disk of the nodes that `crema ctl status` shows as not_in_sync.
-          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
+          docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaScrubFoundDifferences
         expr: increase(crema_node_scrub_differences[1d]) > 0
@@ -352,7 +352,7 @@ groups:
           summary: >-
             Owners held different data though they knew the same writes: check disk and memory of the node that the log of
             {{ $labels.instance }} names, then compare again with `crema ctl repair`.
-          docs: docs/guide/troubleshooting.md#what-repairs-itself
+          docs: docs/reference/failures.md#what-repairs-itself
 
       - alert: CremaScrubIncomplete
         expr: increase(crema_node_scrub_errors[1d]) > 0

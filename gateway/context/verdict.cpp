@@ -44,6 +44,7 @@ public:
   json write() {
     add_outage();
     add_absent_members();
+    add_slow_members();
     for (const auto& m : members_)
       add_member(m);
     add_incidents();
@@ -126,13 +127,27 @@ private:
     }
   }
 
+  void add_slow_members() {
+    constexpr size_t lines_max = 3;
+    auto slow = members_;
+    erase_if(slow, [](const json& m) { return !m.contains("slow"); });
+    name_list names;
+    for (const auto& m : slow) {
+      names.push_back(text_in(m, "name"));
+      if (slow.size() <= lines_max)
+        add(level::warning, names.back() + " is slow", text_in(m, "slow"), age_in(m, "slow_ms"));
+    }
+    if (slow.size() > lines_max)
+      add(level::warning, names_are(names) + " slow",
+          fmt::format("so many point to this node or the network ({}: {})", names.front(),
+                      text_in(slow.front(), "slow")));
+  }
+
   void add_member(const json& m) {
     auto name = text_in(m, "name"), why = text_in(m, "why");
     lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
     if (m.contains("unfit"))
       add(level::warning, name + " is unfit", text_in(m, "unfit"));
-    if (m.contains("slow"))
-      add(level::warning, name + " is slow", text_in(m, "slow"), age_in(m, "slow_ms"));
     if (why.find("requests go through") != std::string::npos && text_in(m, "state") == "up")
       add(level::warning, "the link to " + name + " is broken", why);
     if (field_in(m, "drained") == true)
@@ -215,7 +230,7 @@ private:
       auto lacks_quorum = row != nullptr && !(text_in(*row, "without_quorum") + text_in(*row, "read_only")).empty();
       auto trouble = row != nullptr ? trouble_of(*row) : "";
       if (b.contains("unserved") && !lacks_quorum)
-        trouble = "too few of its owners can be used, so requests fail for some or all keys" +
+        trouble = "too few owners can be used, so requests fail for some or all keys" +
                   (trouble.empty() ? "" : "; " + trouble);
       if (lacks_quorum || b.contains("unserved"))
         failing_.push_back(name);

@@ -1,4 +1,4 @@
-// GET /: what the cluster does, for people. CMake puts page.html into the binary.
+// GET /: what the cluster does, for people. CMake puts the files of page/ into the binary.
 #pragma once
 
 #include "gateway/http/message.hpp"

@@ -1,4 +1,4 @@
-# A nightly backup of the cluster in kubernetes.yaml to S3 (docs/guide/deploy.md, "Scheduled backups").
+# A nightly backup of the cluster in kubernetes.yaml to S3 (docs/guide/containers.md, "Scheduled backups").
 #   kubectl create secret generic crema-backup --from-literal=CREMA_BACKUP_TO=s3://BUCKET/PREFIX \
 #     --from-literal=AWS_ACCESS_KEY_ID=ID --from-literal=AWS_SECRET_ACCESS_KEY=KEY --from-literal=AWS_REGION=REGION
 #   kubectl apply -f scripts/container/kubernetes-backup.yaml

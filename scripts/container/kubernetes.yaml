@@ -1,4 +1,4 @@
-# Three nodes of `crema serve` on Kubernetes (docs/guide/deploy.md, "Kubernetes"). Clients use crema:6379.
+# Three nodes of `crema serve` on Kubernetes (docs/guide/containers.md, "Kubernetes"). Clients use crema:6379.
 #   kubectl create secret generic crema --from-literal=password=PASSWORD --from-literal=secret=$(openssl rand -hex 32)
 #   kubectl apply -f scripts/container/kubernetes.yaml
 apiVersion: v1

@@ -35,7 +35,7 @@ class LastBackup(BackupCase):
         n3.terminate()
         self.crema(cluster, "backup", "backups")
         self.wait_for([n1, n2], outcome="complete", failed=False, late=False, late_after_ms=26 * 3600 * 1000)
-        self.assertRegex(n2.ctl("status").stdout, r"\nbackup +complete, \d+ m?s ago\n")
+        self.assertRegex(n2.ctl("status").stdout, r"the last backup was complete, \d+ m?s ago\n")
         self.assertEqual(json.loads(fetch(n2, "status"))["backup"]["outcome"], "complete")
 
         # The node that was told is down when the absent one returns.
@@ -49,7 +49,7 @@ class LastBackup(BackupCase):
         self.crema(cluster, "backup", "backups", "--list")
         self.crema(cluster, "backup", cluster.file, "--late-after", "1s", code=1)
         self.wait_for([n2, n3], outcome="failed", failed=True, late=True)
-        self.assertRegex(n3.ctl("status").stdout, r"\nbackup +failed, .* ago; the last complete one is .* old; late")
+        self.assertRegex(n3.ctl("status").stdout, r"the last backup failed, .* ago; the last complete one is .* old;\s+the next one is late")
         found = metrics(n3)
         self.assertEqual((found["late"], found["failed"]), (1, 1))
         self.assertGreater(found["age_seconds"], 1)
@@ -68,7 +68,7 @@ class LastBackup(BackupCase):
         cluster.wait_down("n3", SOON)
         self.crema(cluster, "backup", "backups", "--late-after", "8d")
         self.wait_for([n1, n2], outcome="complete", failed=False, **{"except": "the last writes of n3"})
-        self.assertRegex(n2.ctl("status").stdout, r"\nbackup +complete except for the last writes of n3, \d+ m?s ago\n")
+        self.assertRegex(n2.ctl("status").stdout, r"the last backup was complete except for the last writes of n3, \d+ m?s ago\n")
         self.assertEqual(metrics(n2)["excepted"], 1)
         self.assert_error(n2.ask("KV.EVENTS", "BACKUP", "failed", "EXCEPT", "x"), "ERR", "COMPLETE")
         self.assertEqual(n2.ask("KV.EVENTS", "BACKUP", "complete"), "OK")

@@ -169,7 +169,7 @@ class Status(CommandLine):
         node = cluster["n1"]
         brief, whole = node.ctl("status").stdout, node.ctl("status", "--details").stdout
         self.assertLess(len(brief.splitlines()), 24, brief)
-        self.assertLess(max(map(len, brief.splitlines())), 120, brief)
+        self.assertLessEqual(max(map(len, brief.splitlines())), 100, brief)
         self.assertRegex(brief, "n2 +up ")
         self.assertRegex(brief, "caches_mb +400\n")
         self.assertIn("--details", brief)
@@ -178,6 +178,12 @@ class Status(CommandLine):
         cluster.wait_down("n3", 20 * SLOWNESS)
         node.ask("SET", "k", "v")
         wait_until(lambda: "it_lacks" in node.ctl("status").stdout, 20 * SLOWNESS, "what n3 lacks is shown")
+        self.assertRegex(node.ctl("status").stdout, r"\AWARNING: n3 is down; all buckets still serve\n  ! n3 is down: .* \(for \d")
+        cluster["n2"].kill()
+        failing = wait_until(lambda: (text := node.ctl("status").stdout).startswith("FAILING: no majority") and text, 20 * SLOWNESS,
+                             "the verdict changes")
+        self.assertLessEqual(max(map(len, failing.splitlines())), 100, failing)
+        self.assertEqual(node.ctl("status").returncode, 0)
 
 
 class Files(CommandLine):

@@ -89,7 +89,7 @@ class Events(ClusterCase):
         wait_until(lambda: "cause" in last.status(), SOON, "the majority is gone")
         listed, status = last.ctl("events"), last.ctl("status").stdout
         self.assertEqual((listed.returncode, listed.stdout.count("FLUSHDB"), listed.stderr.count("may be missing")), (0, 1, 2))
-        self.assertRegex(status, r"\Acause +no majority")
+        self.assertRegex(status, r"\AFAILING: no majority")
         self.assertEqual((status.count("force-epoch"), status.count(" 1/3 ")), (1, 5), status)
         if browser.DRIVER is None:
             return

@@ -23,6 +23,7 @@ TOOLS = [
     ("backup backups", f"{KEYS * len(BUCKETS)} keys"),
     ("restore backups --bucket {name} --overwrite", f"restored {KEYS} keys"),
     ("ctl repair --bucket {name}", "0 differed"),
+    ("explain key:7 --bucket {name}", "7777777777"),
     ("ctl sync-point", "on the disks"),
     ("ctl bucket list", "{name}"),
     ("ctl bucket set {name} durability={durability}", "agreed"),
@@ -41,9 +42,13 @@ ROUTES = [
     ("GET", "/buckets/{name}/keys/web", None, (404,), ""),
     ("POST", "/buckets/{name}/keys", b'[{"op": "get", "key": "key:7"}]', (200,), "7777777777"),
     ("GET", "/buckets/{name}/range?prefix=%7Bweb%7D", None, (200,), '"items"'),
+    ("GET", "/buckets/{name}/replicas?key=key:7", None, (200,), "7777777777"),
+    ("GET", "/buckets/{name}/largest", None, (200,), '"key:'),
+    ("GET", "/buckets/{name}/busiest", None, (200,), '"keys"'),
+    ("GET", "/buckets/{name}/changes", None, (400,), "keep_changes_s"),
     ("GET", "/ready?bucket={name}", None, (200,), "ok"),
     *[("GET", path, None, (200,), "{name}") for path in ("/buckets", "/status", "/topology", "/metrics")],
-    *[("GET", path, None, (200,), "") for path in ("/", "/health", "/live", "/slow", "/events", "/openapi.json")],
+    *[("GET", path, None, (200,), "") for path in ("/", "/health", "/live", "/slow", "/events", "/history", "/openapi.json")],
     *[("GET", path, None, (200, 503), "") for path in ("/ok-to-stop", "/ok-to-stop/node")],  # A new cluster may still be comparing.
 ]
 SECTIONS = "server clients memory persistence stats replication cpu commandstats errorstats latencystats cluster keyspace".split()

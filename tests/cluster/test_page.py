@@ -1,13 +1,29 @@
 """The page at / in a real browser, in front of real nodes."""
 
+import itertools
+import json
+import math
+
 import browser
 from harness import SLOWNESS, ClusterCase, wait_until
 from imports import checked, strong
 from serve import Served
-from test_self_repair import break_database
+from test_http import ask
+from test_self_repair import break_database, is_level
 from test_sizes import fill_megabyte, http_address
 
 VALUE = '<img src=x onerror="document.title = 1">'
+# Two cores cannot run so many nodes, so this changes the page's last answer.
+THIRTY_MEMBERS = """
+    const members = [...Array(30).keys()].map(i => ({...last.status.members[0], name: `node-${i + 1}`, zone: ["east", "north", "west"][i % 3],
+                                                     state: i === 7 ? "down" : "up", down_ms: 5000}));
+    const owners = last.topology.owners.map((_, p) => [0, 1 + 3 * (p % 7), 2 + 3 * (p % 9)].map(step => members[(p + step) % 30].name));
+    last = {...last, status: {...last.status, members, buckets: last.status.buckets.map(x => ({...x, n: 3}))},
+            topology: {...last.topology, members: members.map(x => ({...x, state: "member"})), owners}};
+    showMembers(membersOf(last));
+    showGraphs();
+    showRing();
+"""
 
 
 class Page(ClusterCase):
@@ -27,7 +43,7 @@ class Page(ClusterCase):
         with node.client() as client:
             checked(client, [("SET", i, self.random.randbytes(10_000)) for i in range(300)])
         self.assertEqual([node.ctl("bucket", "shard", 0, "--yes").returncode, node.ctl("pause").returncode], [0, 0])
-        page.wait_text("#findings", "The sharding of bucket db0 is paused")
+        page.wait_text("#findings", "the sharding of bucket db0 is paused")
         self.assertIn("shard bucket db0 into 32 partitions", page.text("#sharding"))
         self.assertTrue(page.run("return document.getElementById('change').hidden"))
         node.ctl("resume")
@@ -38,7 +54,7 @@ class Page(ClusterCase):
         cluster = self.cluster(each=[{"zone": zone} for zone in ("east", "north", "west")])
         n1 = cluster["n1"]
         page = self.open(n1)
-        page.wait_text("#verdict", "All is well")
+        page.wait_text("#verdict", "all buckets serve")
         for node in cluster:
             self.assertIn(node.name, page.text("#members"))
         self.assertIn("Zone north", page.text("#owners"))
@@ -56,48 +72,101 @@ class Page(ClusterCase):
         n1.ask("CONFIG", "SET", "slowlog-log-slower-than", "1")
         n1.ask("SET", "taken", "its time")
         page.wait_text("#slow summary", "SET taken its time")
-        self.assertIn("asked: put", page.run("return document.querySelector('#slow pre').textContent"))
+        self.assertIn("asked put", page.run("return document.querySelector('#slow pre').textContent"))
         for width in (375, 1200):
             page.show_as(width, dark=width == 375)
             self.assertEqual(page.run("return document.documentElement.scrollWidth"), width, "nothing sticks out")
         self.assertEqual(page.console(), [])
 
         cluster["n3"].kill()
-        page.wait_text("#findings", "n3 has been down")
+        page.wait_text("#findings", "n3 is down")
         page.wait_text("#members", "✕ down")
         n1.ask("KV.PUT", "unwritten", "1", "W", "all")
         page.wait_text("#failed", "NOQUORUM")
         page.run("document.querySelector('#failed details').open = true")
-        page.wait_text("#failed pre", "node: n3, role: owner, state: down")
+        page.wait_text("#failed pre", "n3 (owner) is down")
         cluster["n2"].kill()
-        page.wait_text("#verdict", "Some data cannot be used")
+        page.wait_text("#verdict", "requests fail in")
         self.assertEqual(page.console(), [])
         n1.kill()
         page.wait_text("#verdict", "n1 does not answer")
         n1.start()
-        page.wait_text("#verdict", "Some data cannot be used")
+        page.wait_text("#verdict", "requests fail in")
+
+    def test_tells_the_story_of_a_hint(self):
+        cluster = self.cluster(4)
+        wait_until(lambda: all(map(is_level, cluster)), 40 * SLOWNESS, "all copies are complete")
+        place = json.loads(cluster["n1"].ask("KV.REPLICAS", "k"))
+        owner, fallback = cluster[place["preference_list"][0]], cluster[place["fallbacks"][0]]
+        page = self.open(fallback)
+        page.wait_text("#bucket", "default")
+        page.run("key.value = 'k'; document.getElementById('watch').click()")
+        page.wait_text("#agreement", "All replicas agree")
+        owner.kill()
+        page.wait_text("#story", f"{owner.name} cannot be asked")
+        fallback.ask("SET", "k", VALUE)
+        page.wait_text("#story", f"as a hint for {owner.name}")
+        self.assertIn(VALUE, page.text("#replicas"))
+        self.assertEqual(page.run("return document.querySelectorAll('#place .hint').length"), 1)
+        owner.start()
+        page.wait_text("#story", "keeps no hint")
+        page.wait_text("#agreement", "All replicas agree")
+        self.assertEqual(page.console(), [])
+
+    def test_shows_the_load_and_the_keys_of_other_members_from_before_it_was_opened(self):
+        n1, n2, _ = self.cluster()
+        n2.ask("SET", "long", "x" * 50_000)
+        n2.ask("CONFIG", "SET", "slowlog-log-slower-than", "0")
+        wait_until(lambda: n2.ask("GET", "popular") is None and ask(n1, "GET", "/buckets/default/busiest").json()["keys"],
+                   40 * SLOWNESS, "n1 has a sample of n2")
+        page = self.open(n1)
+        page.wait_text("#busiest", "popular")
+        page.wait_text("#largest", "long\tstring\t–\t50 kB")
+        self.assertRegex(page.text("#slow"), r"n2\t.*GET popular")
+        self.assertRegex(page.text("#members"), r"\nn2\t✓ up\t[\d.,]+\t[\d.]+ .s\t[\d.]+ %\t[\d.,]+ .B\t")
+        self.assertIn("h0", page.run("return document.querySelector('#graph-cpu path:last-child').getAttribute('d')"))
+        page.run("document.querySelector('#largest button').click()")
+        page.wait_text("#replicas", "(50 kB)")
+        page.show_as(375)
+        self.assertEqual(page.run("return document.documentElement.scrollWidth"), 375, "nothing sticks out")
+        self.assertEqual(page.console(), [])
+
+    def test_names_thirty_members_around_the_ring_without_overlaps(self):
+        page = self.open(self.cluster(1)["n1"])
+        page.wait_text("#members", "n1")
+        page.run("look = async () => {}")
+        wait_until(lambda: not page.run("return looking"), 20 * SLOWNESS, "the last look has ended")
+        page.run(THIRTY_MEMBERS)
+        for width in (1200, 375):
+            page.show_as(width)
+            boxes = page.run("return [...document.querySelectorAll('#circle .label')].map(x => x.getBoundingClientRect().toJSON())")
+            middles = [(x["x"] + x["width"] / 2, x["y"] + x["height"] / 2) for x in boxes]
+            self.assertEqual(len(middles), 30)
+            self.assertGreater(min(math.dist(a, b) for a, b in itertools.combinations(middles, 2)), 15)
+            self.assertEqual(page.run("return document.documentElement.scrollWidth"), width, "nothing sticks out")
+        self.assertEqual(page.console(), [])
 
     def test_shows_a_damaged_member_and_its_repair(self):
         n1, n2, n3 = self.cluster()
         page = self.open(n1)
-        page.wait_text("#verdict", "All is well")
+        page.wait_text("#verdict", "all buckets serve")
         self.assertEqual(n1.ctl("sync-point").returncode, 0)
         n3.terminate()
         break_database(n2).start()
         page.wait_text("body", "n2 is damaged")
         n3.start()
-        page.wait_text("body", "n2 has replaced damaged data 1 time")
+        page.wait_text("body", "n2 has replaced damaged data: 1 time")
 
     def test_shows_the_last_backup(self):
         node = self.cluster(1)["n1"]
         node.ask("KV.EVENTS", "BACKUP", "complete", "EXCEPT", "users")
         page = self.open(node)
-        page.wait_text("#findings", "The last backup was complete except for users")
-        self.assertIn("All is well", page.text("#verdict"))
+        page.wait_text("#findings", "the last backup was complete except for users")
+        self.assertIn("all buckets serve", page.text("#verdict"))
         node.ask("KV.EVENTS", "BACKUP", "failed", 1)
-        page.wait_text("#findings", "The next one is late")
-        self.assertIn("The last backup failed", page.text("#findings"))
-        self.assertIn("look at this", page.text("#verdict"))
+        page.wait_text("#findings", "the next one is late")
+        self.assertIn("the last backup failed", page.text("#findings"))
+        self.assertIn("the backup is late", page.text("#verdict"))
         self.assertEqual(page.console(), [])
 
     def test_shows_collections_in_pages(self):
@@ -150,5 +219,5 @@ class Page(ClusterCase):
         n4.resume()
         wait_until(lambda: page.run("return change.hidden"), 60 * SLOWNESS, "the change is done")
         page.wait_text("#members", "n4")
-        page.wait_text("#verdict", "All is well")
+        page.wait_text("#verdict", "all buckets serve")
         self.assertEqual(page.console(), [])

@@ -59,7 +59,7 @@ class SlowLinks(ClusterCase):
         slow, sound, _ = self.start()
         self.late[0] = 0.66
         self.wait(lambda: self.lagging(sound) == "n1: 8" and self.serves(sound), "the others go on")
-        self.wait(lambda: "n1 is slow: a round trip takes" in sound.ctl("status").stdout, "the status names the cause")
+        self.wait(lambda: "! n1 is slow: a round trip takes" in sound.ctl("status").stdout, "the status names the cause")
         self.wait(lambda: "left out by n2, n3" in slow.status().get("slow", ""), "the node knows that it is the slow one")
         self.late[0] = 1.3
         self.wait(lambda: sound.sees("n1", "down") and self.serves(sound), "the node counts as down")

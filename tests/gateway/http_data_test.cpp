@@ -349,10 +349,11 @@ TEST_F(HttpData, ThePageRunsOnlyWhatIsInIt) {
   auto page = ask("GET", "/");
   EXPECT_EQ(page.status, 200);
   EXPECT_EQ(page.header("Content-Type"), "text/html; charset=utf-8");
-  std::ifstream file(CREMA_SOURCE_DIR "/gateway/http/page.html");
-  std::ostringstream source;
-  source << file.rdbuf();
-  EXPECT_EQ(page.body, source.str());
+  for (const std::string name : {"style.css", "common.js", "replicas.js", "main.js"}) {
+    std::ostringstream source;
+    source << std::ifstream(CREMA_SOURCE_DIR "/gateway/http/page/" + name).rdbuf();
+    EXPECT_TRUE(!source.str().empty() && page.body.find(source.str()) != std::string::npos) << name;
+  }
   auto policy = page.header("Content-Security-Policy");
   for (const auto* part : {"default-src 'none'", "script-src 'sha256-", "style-src 'sha256-", "frame-ancestors 'none'"})
     EXPECT_NE(policy.find(part), std::string::npos) << policy;

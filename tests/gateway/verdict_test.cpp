@@ -1,0 +1,86 @@
+#include "gateway/context/verdict.hpp"
+
+#include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
+
+namespace crema::gateway::verdict_test {
+namespace {
+
+using nlohmann::json;
+
+/// Six members in three zones, with an eventual and a strong bucket.
+class Verdict : public testing::Test {
+protected:
+  Verdict() {
+    for (const char* zone : {"west", "west", "north", "north", "east", "east"})
+      status["members"].push_back(
+          {{"name", "n" + std::to_string(status["members"].size() + 1)}, {"state", "up"}, {"zone", zone}});
+  }
+  void take_down(size_t index) {
+    status["members"][index].update({{"state", "down"}, {"why", "connection refused"}, {"down_ms", 4000}});
+    for (auto& b : status["buckets"])
+      b["copies_live"] = 2;
+  }
+  std::string first_line() const {
+    auto found = verdict_of(status);
+    return found["level"].get<std::string>() + ": " + found["summary"].get<std::string>();
+  }
+  json findings() const { return verdict_of(status)["findings"]; }
+
+  json status = json::parse(R"({"node": "n1", "members": [],
+      "buckets": [{"name": "carts", "copies_live": 3, "copies_wanted": 3}, {"name": "shop", "copies_live": 3, "copies_wanted": 3}],
+      "strong": [{"bucket": "shop", "partitions": 8, "without_quorum": "", "read_only": "", "waits_for": ""}]})");
+};
+
+TEST_F(Verdict, SaysThatAllIsWellBesideNotes) {
+  status["zone_risks"] = {"the loss of a zone would stop something"};
+  EXPECT_EQ(first_line(), "ok: all 6 nodes are up, and all buckets serve");
+  EXPECT_EQ(findings().at(0)["level"], "note");
+}
+
+TEST_F(Verdict, GivesALostZoneOneLine) {
+  take_down(4);
+  EXPECT_EQ(first_line(), "warning: n5 is down; all buckets still serve");
+  take_down(5);
+  EXPECT_EQ(first_line(), "warning: east is down; all buckets still serve");
+  EXPECT_EQ(
+      findings(),
+      json::parse(R"([{"level": "warning", "age_ms": 4000, "text": "east (n5 and n6) is down: connection refused"}])"));
+}
+
+TEST_F(Verdict, GivesASlowMemberOneCauseAndItsAge) {
+  take_down(2);
+  status["members"][2].update({{"slow", "its process stalls"}, {"slow_ms", 9000}});
+  status["strong"][0]["waits_for"] = "n3 to be quick again";
+  EXPECT_EQ(findings(),
+            json::parse(R"([{"level": "warning", "age_ms": 9000, "text": "n3 is slow: its process stalls"}])"));
+}
+
+TEST_F(Verdict, NeverSaysThatBucketsServeWhileRequestsFail) {
+  auto well = status;
+  for (const auto& [field, value] : std::vector<std::pair<const char*, json>>{{"/strong/0/read_only", "3"},
+                                                                              {"/strong/0/without_quorum", "0-7"},
+                                                                              {"/buckets/0/unserved", true},
+                                                                              {"/out_of_memory", "writes get OOM"},
+                                                                              {"/cause", "no majority"}}) {
+    status = well;
+    status[json::json_pointer{field}] = value;
+    EXPECT_EQ(first_line().rfind("failing: ", 0), 0U) << first_line();
+    EXPECT_EQ(first_line().find("serve"), std::string::npos) << first_line();
+    EXPECT_EQ(findings().size(), 1U) << field;
+  }
+}
+
+TEST_F(Verdict, DoesNotCallMissingCopiesWell) {
+  status["buckets"][1]["copies_live"] = 2;
+  EXPECT_EQ(first_line(), "warning: replicas are catching up; all buckets still serve");
+}
+
+TEST_F(Verdict, TakesAnyJson) {
+  for (const auto* text :
+       {"null", "[1]", R"({"members": [1, {}], "buckets": [{"name": 3}], "strong": {}, "backup": {}})"})
+    EXPECT_TRUE(verdict_of(json::parse(text))["summary"].is_string());
+}
+
+} // namespace
+} // namespace crema::gateway::verdict_test
