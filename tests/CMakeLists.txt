@@ -111,6 +111,7 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.second_replacement COMMAND crema sim --overlaps --seed 196 --quiet)
     add_test(NAME simulation.repair_in_two_steps COMMAND crema sim --seed 300189 --minutes 1 --quiet)
     add_test(NAME simulation.fruitless_pruning_ends COMMAND crema sim --seed 1002957 --minutes 1 --quiet)
+    add_test(NAME simulation.feed_outlives_a_cut_off_node COMMAND crema sim --sites --seed 7501122 --nodes 6 --minutes 1 --quiet)
     add_test(NAME simulation.vacated_newcomer COMMAND crema sim --overlaps --seed 500286 --quiet)
     add_test(NAME simulation.new_disk_in_the_first_epoch COMMAND crema sim --overlaps --seed 600006 --quiet)
     add_test(NAME simulation.owners_fail_as_a_change_completes COMMAND crema sim --overlaps --seed 601258 --quiet)
@@ -119,7 +120,8 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.slow_primary_admits_no_hung_disk COMMAND crema sim --overlaps --seed 703884 --quiet)
     add_test(NAME simulation.proposers_agree_on_a_hung_member COMMAND crema sim --overlaps --seed 704397 --quiet)
     add_test(NAME simulation.hung_disk_misses_a_returned_vote COMMAND crema sim --overlaps --seed 501935 --quiet)
-    set_tests_properties(simulation.repair_in_two_steps simulation.vacated_newcomer simulation.hung_disk_misses_a_returned_vote
+    set_tests_properties(simulation.feed_outlives_a_cut_off_node
+      simulation.repair_in_two_steps simulation.vacated_newcomer simulation.hung_disk_misses_a_returned_vote
       PROPERTIES ${seeds_properties} LABELS seeds)
     set_tests_properties(simulation.fixed_seeds.short simulation.more_fixed_seeds.short simulation.site_seeds simulation.overlap_seeds
       simulation.second_replacement PROPERTIES ${seeds_properties} LABELS seeds)

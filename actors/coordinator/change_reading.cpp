@@ -107,8 +107,14 @@ private:
   void on_marks() {
     if (--awaited_ > 0)
       return;
-    for (size_t i = 0; i < surveys_.size(); ++i)
+    const auto& nodes = port_.nodes();
+    auto lead = 0; // Of the voters that can be reached over the others.
+    for (const auto& m : nodes.ring().members)
+      lead += !m.votes() ? 0 : nodes.reachable(m.id) ? 1 : -1;
+    for (size_t i = 0; i < surveys_.size(); ++i) {
+      surveys_[i].is_cut_off = lead <= 0;
       call_.take_survey(i, std::move(surveys_[i]));
+    }
     ask_for_pages();
   }
 

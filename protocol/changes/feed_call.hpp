@@ -49,6 +49,7 @@ struct partition_survey {
   std::vector<answer> answers;     ///< Sources and hints, the first to arrive first.
   std::vector<std::string> unread; ///< The members that may hold writes, and have not answered or are unreadable.
   size_t write_quorum = 1;         ///< An acknowledged write is on so many of those two kinds.
+  bool is_cut_off = false;         ///< This node reaches no majority of the members.
 };
 
 class feed_call {

@@ -51,7 +51,7 @@ struct ChangeFeed : testing::Test {
   /// One call, in which these owners answer.
   feed_result call(const std::vector<size_t>& answering, uint64_t count = 100) {
     feed_call running{{feed_cursor::parse(cursor.text()).value(), false, count, now_ms += 10}, false};
-    partition_survey survey{{}, {}, 2};
+    partition_survey survey{{}, {}, 2, 2 * answering.size() <= owners.size()};
     for (size_t i = 0; i < owners.size(); ++i)
       if (contains(answering, i))
         survey.answers.push_back({node_id(i), "n", {feed_mark::kind::source, owners[i].known, owners[i].voided}});
@@ -95,6 +95,18 @@ TEST_F(ChangeFeed, GivesAKeyAgainThatAnOwnerWithoutItsLastWriteHasReplaced) {
   write_everywhere({7, 1}, "k", "new");
   EXPECT_EQ(call(all).reached, feed_result::state::end);
   EXPECT_EQ(copy["k"], "new");
+}
+
+TEST_F(ChangeFeed, OutlivesACallAtANodeThatHasBeenCutOffForLong) {
+  call(all);
+  for (size_t i : {0, 1})
+    owners[i].write({7, 1}, "k", "new");
+  call({0, 1});
+  owners[0].dropped = owners[1].dropped = owners[0].known;
+  owners[2].write({5, 1}, "k", "old");
+  EXPECT_EQ(call({2}).reached, feed_result::state::waiting);
+  EXPECT_EQ(copy["k"], "new");
+  EXPECT_FALSE(is_too_old({0, 1}));
 }
 
 TEST_F(ChangeFeed, TellsOfALostWriteOnceAllOwnersAnswerWithoutIt) {
