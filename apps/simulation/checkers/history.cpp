@@ -121,7 +121,9 @@ std::string describe(const operation& op, const config::cluster_config& cluster)
                            cluster.nodes[op.node].name);
   auto read = levels_of("R", op.request.read, op.request.read_owners);
   auto write = levels_of("W", op.request.write, op.request.write_owners);
-  auto levels = op.is_read() ? read : op.request.read_first ? read + ", " + write : write;
+  auto levels = op.is_read()                                                              ? read
+                : op.request.read_first || op.request.what == client_request::kind::amend ? read + ", " + write
+                                                                                          : write;
   if (op.request.repair == protocol::read_repair::foreground)
     levels += ", repair in the foreground";
   if (op.part_of || op.request.is_range)

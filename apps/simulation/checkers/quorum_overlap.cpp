@@ -68,7 +68,10 @@ bool carried_over(const evidence& e, const key_model& k, const operation& earlie
   // Each new owner has the writes that W owners had before the change began. Later, a client may still read fewer
   // than R of the former owners, which get no more writes.
   auto all_have_it = !k.changed_owners(earlier.invoked, earlier.completed);
-  return left_by_earlier >= b->w && (all_have_it || asked_by_later >= (later.is_read() ? b->r : b->w)) &&
+  // With local quorums, a change can end without half of the owners, which a read by numbers may then be alone with.
+  auto is_by_number = later.request.read.level == protocol::quorum_level::kind::number;
+  auto asked_min = b->zones.local_r && is_by_number ? b->n / 2 + 1 : later.is_read() ? b->r : b->w;
+  return left_by_earlier >= b->w && (all_have_it || asked_by_later >= asked_min) &&
          may_have_lost(e, k, earlier, later.completed).tails == 0;
 }
 
