@@ -119,7 +119,8 @@ private:
             versions.emplace_back(bucket_.has_primaries() ? fmt::format("{}.{}", replica, counter)
                                                           : fmt::format("{}:{}", issuer_of(replica), counter));
     }
-    x.row["version"] = versions.empty() ? clock_in_words(x.writes) : joined(versions, " ");
+    auto is_convergent = versions.empty() && !x.row["values"].empty();
+    x.row["version"] = is_convergent ? "#" + config::text_in(x.row, "digest").substr(0, 6) : joined(versions, " ");
     if (!bucket_.has_primaries())
       x.row["clock"] = clock_in_words(x.clock);
   }
@@ -127,7 +128,22 @@ private:
   bool is_behind(const member& x) const {
     if (bucket_.has_primaries())
       return members_.front().has_told() && x.row["digest"] != members_.front().row["digest"];
-    return any_of(members_, [&x](const member& other) { return !x.clock.covers(other.writes); });
+    return any_of(members_, [&x](const member& other) { return other.has_told() && lacks(x, other); });
+  }
+
+  /// A convergent key and a removed sibling do not name their writes, so the whole clock stands for those.
+  static bool lacks(const member& x, const member& other) {
+    if (!other.writes.empty())
+      return !x.clock.covers(other.writes);
+    return config::text_in(x.row, "digest") != config::text_in(other.row, "digest") && !x.clock.covers(other.clock);
+  }
+
+  /// A few replicas that are cut off cannot tell whether they are current.
+  bool can_confirm() const {
+    auto lead = 0;
+    for (const auto& x : members_)
+      lead += !x.is_owner ? 0 : x.has_told() ? 1 : -1;
+    return lead > 0 && (!bucket_.has_primaries() || members_.front().has_told());
   }
 
   json row_of(const member& x) const {
@@ -135,10 +151,10 @@ private:
     row.erase("digest");
     row["node"] = port_.name_of(x.node);
     row.emplace("role", x.is_owner || row["state"] == "holds hints" ? x.role : "next owner");
-    if (x.is_owner && x.has_told())
+    if (x.is_owner && x.has_told() && (is_behind(x) || can_confirm()))
       row["behind"] = is_behind(x);
     for (const auto& owner : members_)
-      if (!x.is_owner && owner.is_owner && !owner.clock.covers(x.writes))
+      if (!x.is_owner && owner.is_owner && lacks(owner, x))
         row["hint_for"].push_back(port_.name_of(owner.node));
     return row;
   }
@@ -154,7 +170,7 @@ private:
              {"fallbacks", json::array()},
              {"replicas", json::array()}};
     std::set<std::string> digests;
-    auto is_complete = true;
+    auto is_complete = true, is_one_behind = false;
     for (auto& x : members_)
       if (x.has_told())
         name_dots(x);
@@ -166,8 +182,11 @@ private:
       is_complete = is_complete && (!x.is_owner || x.has_told());
       if (x.is_owner || (x.has_told() && x.row["holds"] != "nothing"))
         all["replicas"].push_back(row_of(x));
+      is_one_behind = is_one_behind || (x.is_owner && x.has_told() && is_behind(x));
     }
-    all["agreement"] = digests.size() > 1 ? "differ" : is_complete && !digests.empty() ? "agree" : "unknown";
+    all["agreement"] = digests.size() > 1 || is_one_behind ? "differ"
+                       : is_complete && !digests.empty()   ? "agree"
+                                                           : "unknown";
     query_.answer(inspection_result{json_text(all)});
   }
 

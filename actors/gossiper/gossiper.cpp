@@ -264,8 +264,6 @@ void tell_time(gossiper_self self, gossiper_state::peer& p, const heartbeat& h) 
   peer_time told{p.node, p.time_told, std::chrono::nanoseconds{std::exchange(p.round_trip, 0)}};
   for (const auto& user : self->state.time_users)
     self->send(user, told);
-  if (told.round_trip.count() > 0)
-    self->state.env->shared.write().condition.note_round_trip(p.node, told.round_trip);
 }
 
 caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::actor> listeners,

@@ -41,6 +41,7 @@ void pace_keeper::on_ring(protocol::ring_ptr ring) {
 bool pace_keeper::on_heartbeat(const heartbeat& h, monotonic now) {
   narrow_.on_backlog(h.from, h.pace.backlog_rate, now);
   auto round_trip = h.heard != 0 ? std::max(now - monotonic{h.heard}, monotonic{}) : monotonic{};
+  env_->shared.write().condition.note_round_trip(h.from, round_trip);
   narrow_.on_heartbeat(h.from, round_trip, h.wants_padding ? 0 : h.padding.size());
   if (h.wants_padding)
     echoes_[h.from] = h.padding.size();

@@ -5,6 +5,7 @@
 #include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/convergent/read.hpp"
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <map>
@@ -23,9 +24,9 @@ uint64_t live_bytes(const key_outline& x, uint64_t now_ms) {
   return sum;
 }
 
-json json_of_outline(const key_outline& x) {
+json json_of_outline(const key_outline& x, uint64_t now_ms) {
   constexpr size_t values_max = 8;
-  json row{{"holds", x.holds}, {"digest", std::to_string(x.digest)}, {"bytes", live_bytes(x, 0)}};
+  json row{{"holds", x.holds}, {"digest", fmt::format("{:016x}", x.digest)}, {"bytes", live_bytes(x, 0)}};
   if (x.elements)
     row["elements"] = *x.elements;
   if (x.values.size() > 1)
@@ -40,7 +41,7 @@ json json_of_outline(const key_outline& x) {
                       {"counter", value.id.counter},
                       {"written_ms", to_micros(value.time) / 1000}});
     if (value.expires_at != 0)
-      values.back()["expires_at"] = value.expires_at;
+      values.back().update({{"expires_at", value.expires_at}, {"expired", expired(value.expires_at, now_ms)}});
   }
   return row;
 }
@@ -137,6 +138,8 @@ private:
   key_outline of_convergent(const std::string& key, std::string_view record) const {
     auto object = at_.node.expanded(record, nullptr, uses_periods_);
     auto shown = object ? protocol::convergent::visible(*object, now_ms_) : std::nullopt;
+    if (shown && !shown->exists && at_.role != protocol::vnode_role::owner)
+      return {"change", {}, std::nullopt, 1}; // A hint may only remove members, or set an expiry.
     if (!shown || !shown->exists)
       return {shown ? "tombstone" : "damaged record"};
     auto type = static_cast<commands::value_type>(shown->type);
@@ -151,7 +154,7 @@ private:
               shown->time,
               shown->expires_at}},
             is_string ? std::nullopt : std::optional{shown->members},
-            protocol::not_zero(storage::object_cache::hash(shown->value))};
+            protocol::not_zero(storage::object_cache::hash(shown->value) + shown->expires_at)};
   }
 
   const held_vnode& at_;
@@ -173,7 +176,13 @@ const char* state_in_words(const held_vnode& at) {
 
 std::string key_outline::beginning_of(std::string_view bytes) {
   constexpr size_t shown_max = 200;
-  return std::string{bytes.substr(0, shown_max)};
+  bytes = bytes.substr(0, shown_max);
+  auto is_control = [](unsigned char c) { return (c < ' ' && c != '\n' && c != '\t') || c == 0x7f || c >= 0xf8; };
+  if (none_of(bytes, is_control))
+    return std::string{bytes};
+  return joined(bytes, "", [](unsigned char c) {
+    return c >= ' ' && c < 0x7f ? std::string(1, static_cast<char>(c)) : fmt::format("\\x{:02x}", c);
+  });
 }
 
 std::string key_outline::text_of(const protocol::change& x) {
@@ -188,7 +197,7 @@ result<inspect_reply> inspect_vnode(inspected_vnode& vnode, json standing, const
     return standing["state"] == "complete" ? find_largest(vnode, request.key, now_ms)
                                            : fail(errc::no_quorum, "its copy is not complete");
   CREMA_TRY(auto record, vnode.read(request.key));
-  standing.update(json_of_outline(record.empty() ? key_outline{} : vnode.outline_of(request.key, record)));
+  standing.update(json_of_outline(record.empty() ? key_outline{} : vnode.outline_of(request.key, record), now_ms));
   return inspect_reply{message_version_newest, json_text(standing)};
 }
 

@@ -28,6 +28,7 @@ struct key_outline {
   std::optional<uint64_t> elements{};
   uint64_t digest = 0; ///< 0 if a read finds nothing.
 
+  /// Binary data is escaped.
   static std::string beginning_of(std::string_view bytes);
   /// The elements of a small collection, as the arguments of the commands that build it.
   static std::string text_of(const protocol::change& x);

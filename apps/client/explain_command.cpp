@@ -6,6 +6,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
+#include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
@@ -30,18 +31,18 @@ struct explain_options {
 std::string value_in_words(const json& replica) {
   constexpr size_t shown_max = 32;
   auto holds = text_in(replica, "holds");
-  if (holds.empty() || holds == "nothing" || holds == "tombstone")
+  if (holds.empty() || holds == "nothing" || holds == "tombstone" || holds == "change")
     return holds.empty() ? "?" : "(" + holds + ")";
   if (replica.contains("elements"))
-    return fmt::format("{}, {}, {}", holds, protocol::number(number_in(replica, "elements"), "element"),
+    return fmt::format("{}, {}, about {}", holds, protocol::number(number_in(replica, "elements"), "element"),
                        protocol::bytes_in_words(number_in(replica, "bytes")));
   auto values = list_in(replica, "values");
   auto text = joined(values, " | ", [](const json& x) {
     auto beginning = text_in(x, "text");
-    return beginning.size() <= shown_max && number_in(x, "bytes") <= shown_max
-               ? '"' + beginning + '"'
-               : fmt::format("\"{}...\" ({})", beginning.substr(0, shown_max / 2),
-                             protocol::bytes_in_words(number_in(x, "bytes")));
+    auto shown = beginning.size() <= shown_max ? '"' + beginning + '"'
+                                               : fmt::format("\"{}...\" ({})", beginning.substr(0, shown_max / 2),
+                                                             protocol::bytes_in_words(number_in(x, "bytes")));
+    return field_in(x, "expired") == true ? shown + " (expired)" : shown;
   });
   auto siblings = number_in(replica, "siblings");
   return siblings > values.size() ? fmt::format("{} and {} more", text, siblings - values.size()) : text;
@@ -49,10 +50,12 @@ std::string value_in_words(const json& replica) {
 
 std::string format_replicas(const std::string& key, const json& told) {
   auto is_strong = text_in(told, "mode") == "strong";
+  auto is_plain = key.size() <= 64 && all_of(key, [](char c) { return c > ' ' && c <= '~'; });
   auto fallbacks = texts_in(told, "fallbacks");
-  auto text = fmt::format("key {} of bucket {} ({}): slot {}, partition {}\npreference list: {}{}\n\n", harmless(key),
-                          harmless(text_in(told, "bucket")), harmless(text_in(told, "mode")), number_in(told, "slot"),
-                          number_in(told, "partition"), harmless(joined(texts_in(told, "preference_list"))),
+  auto text = fmt::format("key {} of bucket {} ({}): slot {}, partition {}\npreference list: {}{}\n\n",
+                          is_plain ? key : config::quoted(key), harmless(text_in(told, "bucket")),
+                          harmless(text_in(told, "mode")), number_in(told, "slot"), number_in(told, "partition"),
+                          harmless(joined(texts_in(told, "preference_list"))),
                           fallbacks.empty() ? "" : harmless("; then the fallbacks " + joined(fallbacks)));
   std::vector<std::vector<std::string>> rows{
       {"node", "role", "state", "version", is_strong ? "log" : "clock", "value"}};
@@ -60,6 +63,7 @@ std::string format_replicas(const std::string& key, const json& told) {
     auto cell = [&x](const char* name) { return text_in(x, name).empty() ? "-" : text_in(x, name); };
     auto state = x.contains("hint_for")              ? "hint for " + joined(texts_in(x, "hint_for"))
                  : text_in(x, "state") != "complete" ? text_in(x, "state")
+                 : !x.contains("behind")             ? "unconfirmed"
                  : field_in(x, "behind") == true     ? "behind"
                                                      : "current";
     rows.push_back(
@@ -74,16 +78,19 @@ std::string format_replicas(const std::string& key, const json& told) {
 
 int explain_key(const explain_options& options) {
   node_search search{options.nodes, call_timeout};
-  while (auto client = search.next({"SELECT", options.bucket.empty() ? db_of_url_or("0") : options.bucket})) {
+  auto bucket = options.bucket.empty() ? db_of_url_or("") : options.bucket;
+  using words = std::vector<std::string>;
+  while (auto client = search.next(bucket.empty() ? words{"KV.READY"} : words{"SELECT", bucket})) {
     auto reply = client->call({"KV.REPLICAS", options.key});
     if (reply && !reply->is_error()) {
       std::cout << (options.json ? reply->text + "\n" : format_replicas(options.key, parse_json(reply->text)));
       return exit_ok;
     }
-    if (reply && reply->text.rfind("ERR unknown command", 0) == 0)
-      return failed("this node runs an older release: name a newer one with --address, or send it KV.EXPLAIN");
-    search.give_up(reply ? reply->text : client->error());
-    if (reply && !may_do_elsewhere(reply->text))
+    auto is_older = reply && reply->text.rfind("ERR unknown command", 0) == 0;
+    search.give_up(is_older ? "it runs an older release, which has only KV.EXPLAIN"
+                   : reply  ? reply->text
+                            : client->error());
+    if (reply && !is_older && !may_do_elsewhere(reply->text))
       break;
   }
   return failed(search.why());

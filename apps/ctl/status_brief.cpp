@@ -22,8 +22,8 @@ constexpr uint64_t usual_lag_ms = 2000;
 json brief_members(std::vector<json> members) {
   for (auto& m : members) {
     m["address"] = address_text(text_in(m, "host"), static_cast<unsigned>(number_in(m, "resp_port")));
-    if (m.contains("slow") && text_in(m, "state") == "up")
-      m["state"] = "up, slow";
+    if (m.contains("slow"))
+      m["state"] = text_in(m, "state") + ", slow";
     for (const char* name :
          {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit", "epoch"})
       m.erase(name);

@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: >-
             The cluster has {{ $value }} members, and Prometheus asks fewer: add those that `crema ctl status` shows to the targets.
-          docs: docs/guide/alerts.md
+          docs: docs/guide/alerts.md#1-let-prometheus-read-the-metrics
 
       - alert: CremaChangePaused
         expr: max without (instance) (crema_node_change_paused) > 0

@@ -119,7 +119,7 @@ private:
       auto is_zone = !key.first.empty() && names.size() > 1;
       found_.push_back({level::warning, (is_zone ? key.first + " is" : names_are(names)) + " down",
                         fmt::format("{} down: {}",
-                                    is_zone ? fmt::format("{} ({}) is", key.first, some_names(names, named_max))
+                                    is_zone ? fmt::format("zone {} ({}) is", key.first, some_names(names, named_max))
                                             : names_are(names, named_max),
                                     text_in(group.front(), "why")),
                         age_in(group.front(), "down_ms")});
@@ -219,6 +219,25 @@ private:
     return joined(parts, "; ");
   }
 
+  /// True if the worst partition of a leaderless bucket misses a quorum. A fallback has none of the older keys, so even
+  /// a sloppy quorum needs one owner.
+  bool lacks_owners(const json& b) const {
+    const auto* own =
+        first_where(members_, [this](const json& m) { return text_in(m, "name") == text_in(status_, "node"); });
+    uint64_t up = 0, down_in_zone = 0;
+    for (const auto& m : members_)
+      if (text_in(m, "state") == "up")
+        ++up;
+      else if (own != nullptr && text_in(m, "zone") == text_in(*own, "zone") && !m.contains("vacated"))
+        ++down_in_zone;
+    auto quorum = std::max(number_in(b, "r"), number_in(b, "w")), per_zone = number_in(b, "n_per_zone");
+    auto is_strict = text_in(b, "quorum") == "strict",
+         is_local = text_in(b, "r") == "local" || text_in(b, "w") == "local";
+    auto owners = std::max({uint64_t{1}, number_in(b, "pr"), number_in(b, "pw"), is_strict ? quorum : 0});
+    return up < quorum || (b.contains("copies_live") && number_in(b, "copies_live") < owners) ||
+           (is_strict && is_local && per_zone > 0 && 2 * down_in_zone >= per_zone);
+  }
+
   /// Buckets in the same trouble share a line.
   void add_buckets() {
     std::map<std::string, name_list> by_trouble;
@@ -229,10 +248,11 @@ private:
       const auto* row = first_where(strong, [&name](const json& x) { return text_in(x, "bucket") == name; });
       auto lacks_quorum = row != nullptr && !(text_in(*row, "without_quorum") + text_in(*row, "read_only")).empty();
       auto trouble = row != nullptr ? trouble_of(*row) : "";
-      if (b.contains("unserved") && !lacks_quorum)
+      auto is_unserved = b.contains("unserved") || (row == nullptr && lacks_members_ && lacks_owners(b));
+      if (is_unserved && !lacks_quorum)
         trouble = "too few owners can be used, so requests fail for some or all keys" +
                   (trouble.empty() ? "" : "; " + trouble);
-      if (lacks_quorum || b.contains("unserved"))
+      if (lacks_quorum || is_unserved)
         failing_.push_back(name);
       if (!trouble.empty())
         by_trouble[trouble].push_back(name);
@@ -287,6 +307,9 @@ private:
       for (const auto& text : texts_in(status_, field))
         add(level::note, text);
     add_field(level::note, "placement", "");
+    if (auto wait = text_in(field_in(status_, "stop_check"), "cluster");
+        !lacks_members_ && wait.find("catching up") != std::string::npos)
+      add(level::note, wait);
     if (auto count = number_in(counters_, "hint_writes"); count > 0)
       add(level::note, fmt::format("this node keeps {} for owners that could not be reached", counted(count, "write")));
     if (auto count = number_in(status_, "recent_failures"); count > 0)

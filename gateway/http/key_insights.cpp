@@ -90,6 +90,7 @@ struct data_service::size_search : std::enable_shared_from_this<size_search> {
   uint32_t index = 0;
   std::string after;
   uint64_t examined = 0, steps = 0, unread = 0;
+  bool is_filtered = false; // Keys that the user may not read have taken the place of others.
   std::vector<ordered_json> rows;
 
   size_search(data_service& s, exchange_ptr x, protocol::bucket b, acl::user_ptr by)
@@ -113,6 +114,7 @@ struct data_service::size_search : std::enable_shared_from_this<size_search> {
     answer_json(to, json_text(ordered_json{{"keys", rows},
                                            {"examined", examined},
                                            {"unread_partitions", unread},
+                                           {"filtered", is_filtered},
                                            {"next", index < partitions
                                                         ? ordered_json(std::to_string(index) + ":" + to_base64(after))
                                                         : ordered_json()}}));
@@ -125,6 +127,8 @@ struct data_service::size_search : std::enable_shared_from_this<size_search> {
       if (acl::may_read_key(*who, bucket, found->keys[i], resp::find_command("scan"))) {
         put_bytes(rows.emplace_back(), "key", found->keys[i]);
         rows.back().update(ordered_json(sizes[i]));
+      } else {
+        is_filtered = true;
       }
     keep_top_rows(rows, "bytes");
     examined += config::number_in(told, "examined");

@@ -10,8 +10,9 @@ namespace crema::protocol {
 
 namespace {
 
-constexpr std::chrono::seconds down_min{15};      // A lossy link misses a deadline only now and then.
-constexpr std::chrono::seconds lag_report_min{5}; // A delay near the threshold must not make the report flicker.
+constexpr std::chrono::seconds down_min{15};        // A lossy link misses a deadline only now and then.
+constexpr std::chrono::seconds lag_report_min{5};   // A delay near the threshold must not make the report flicker.
+constexpr std::chrono::seconds pause_remembered{5}; // So long, a pause of the peer explains its late heartbeats.
 
 std::string delay_in_words(std::chrono::nanoseconds x) {
   return std::to_string(x / std::chrono::milliseconds{1}) + " ms";
@@ -45,7 +46,6 @@ bool slow_peers::is_late(const peer& p, monotonic now) const {
 }
 
 void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const {
-  constexpr std::chrono::seconds pause_remembered{5};
   const auto& x = p.last;
   auto has_paused = 2 * (sending_gap - interval_of(p)) > p.delay;
   p.paused_at = has_paused ? p.heard : p.paused_at;
@@ -100,7 +100,7 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
     p.late_delay = late ? p.delay : monotonic{};
     name_cause(p, gap, sending_gap);
   }
-  if (x.leaves_verdict && !p.slow.persists())
+  if (x.leaves_verdict && !p.slow.persists() && !(p.paused_at && now < *p.paused_at + pause_remembered))
     p.cause = "the link is congested";
   auto is_new_silence = p.delay > limit * 3 / 2 && delay_before <= limit * 3 / 2;
   if ((is_new_silence || (late && p.trial.lasts(now))) && majority_delay(now))

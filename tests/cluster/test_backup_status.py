@@ -49,7 +49,8 @@ class LastBackup(BackupCase):
         self.crema(cluster, "backup", "backups", "--list")
         self.crema(cluster, "backup", cluster.file, "--late-after", "1s", code=1)
         self.wait_for([n2, n3], outcome="failed", failed=True, late=True)
-        self.assertRegex(n3.ctl("status").stdout, r"the last backup failed, .* ago; the last complete one is .* old;\s+the next one is late")
+        self.assertRegex(n3.ctl("status").stdout,
+                         r"the last backup failed, .* ago; the last complete one is .* old;\s+the next one is late")
         found = metrics(n3)
         self.assertEqual((found["late"], found["failed"]), (1, 1))
         self.assertGreater(found["age_seconds"], 1)

@@ -26,14 +26,15 @@ class Replicas(FeedCase):
                 self.write(n2, db, [("SET", "k", "hello")])
                 wait_until(lambda db=db: replicas(n1, "k", db)["agreement"] == "agree", SOON, "all have the write")
                 self.assertEqual([x["values"][0]["text"] for x in replicas(n1, "k", db)["replicas"]], ["hello"] * 3)
-                self.assertRegex(self.explained(cluster, "k", "--bucket", name), r'(?s)(\nn\d +\w+ +current +\S+ .*"hello".*){3}all replicas agree')
+                self.assertRegex(self.explained(cluster, "k", "--bucket", name),
+                                 r'(?s)(\nn\d +\w+ +current +\S+ .*"hello".*){3}all replicas agree')
         self.write(n1, 1, [("KV.PUT", "cart", "milk"), ("KV.PUT", "cart", "tea", "W", "all")])
         self.assertRegex(self.explained(cluster, "cart", "--bucket", "carts"), r'n\d:\d+ n\d:\d+ .*"tea" \| "milk"')
         for db, name in (3, "boards"), (4, "one"):
             self.write(n1, db, [("SADD", "few", "a", "b"), ("SADD", "many", *range(5000))])
-            self.assertRegex(self.explained(cluster, "many", "--bucket", name), r"set, 5000 elements, \d\d")
+            self.assertRegex(self.explained(cluster, "many", "--bucket", name), r"set, 5000 elements, about \d\d")
             self.assertIn({"a", "b"}, [set(x["values"][0]["text"].split()) for x in replicas(n1, "few", db)["replicas"] if x["values"]])
-        self.assertIn("no bucket", self.crema(cluster, "explain", "k", "--bucket", "none", code=1)[1])
+        self.assertIn("no such bucket", self.crema(cluster, "explain", "k", "--bucket", "none", code=1)[1])
 
     def test_a_hint_is_shown_from_its_fallback_to_its_owner_until_it_is_handed_over(self):
         cluster = self.cluster(4, buckets=buckets("plain", "one"), partitions=16)
@@ -51,17 +52,22 @@ class Replicas(FeedCase):
         wait_until(lambda: [x.get("holds") for x in replicas(fallback, "k")["replicas"]] == ["string"] * 3, SOON, "the hint is gone")
 
     def test_a_replica_that_lacks_a_write_is_behind_and_is_not_repaired_by_looking(self):
-        cluster = self.cluster(buckets=buckets("plain"), sync={"interval_ms": 60_000})
+        """The returning node first has to fetch the large values, at a low rate."""
+        cluster = self.cluster(buckets=buckets("plain", "carts", "boards"), partitions=16, sync={"mb_per_s_max": 1})
         n1, _, n3 = cluster
-        wait_until(lambda: n1.ask("KV.PUT", "k", "old", "W", "all") and replicas(n1, "k")["agreement"] == "agree", SOON, "all have it")
+        wait_until(lambda: all(map(is_level, cluster)), SOON, "all copies are complete")
+        for db in range(3):
+            self.write(n1, db, [("SET", "greeting", "old")])
+        self.crema(cluster, "ctl", "sync-point")
         n3.terminate()
-        self.write(n1, 0, [("SET", "k", "new")])
+        for db in range(3):
+            self.write(n1, db, [*(("SET", i, self.random.randbytes(100_000)) for i in range(150)), ("SET", "greeting", "new")])
         n3.start()
         cluster.wait_ready()
-        repairs = n1.status()["counters"]["repairs"]
-        for x in replicas(n1, "k")["replicas"]:  # n3 may have caught up already.
-            self.assertEqual(x["behind"], x["values"][0]["text"] == "old", x)
-        self.assertEqual(n1.status()["counters"]["repairs"], repairs)
+        rows = [x for db in range(3) for _ in range(2) for x in replicas(n1, "greeting", db)["replicas"] if "holds" in x]
+        self.assertEqual([x["behind"] for x in rows], [x["values"][0]["text"] == "old" for x in rows])
+        self.assertTrue(any(x["behind"] for x in rows))
+        self.assertEqual(n1.status()["counters"]["repairs"], 0)
 
 
 class Keys(FeedCase):
@@ -109,7 +115,8 @@ class Keys(FeedCase):
                    SOON, "both keys are busy", every=0.2)
         self.assertEqual([x["key"] for x in ask(node, "GET", "/buckets/one/busiest", **ann).json()["keys"]], ["ann:1"])
         self.assertEqual([ask(node, "GET", path, **ann).status for path in
-                          ("/buckets/one/replicas?key=ann:1", "/buckets/one/replicas?key=secret", "/history", "/slow")], [200, 403, 403, 403])
+                          ("/buckets/one/replicas?key=ann:1", "/buckets/one/replicas?key=secret", "/history", "/slow")],
+                         [200, 403, 403, 403])
         self.assertEqual([x["key"] for x in ask(node, "GET", "/buckets/one/changes", **ann).json()["changes"]], ["ann:1"])
 
 

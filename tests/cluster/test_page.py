@@ -15,8 +15,9 @@ from test_sizes import fill_megabyte, http_address
 VALUE = '<img src=x onerror="document.title = 1">'
 # Two cores cannot run so many nodes, so this changes the page's last answer.
 THIRTY_MEMBERS = """
-    const members = [...Array(30).keys()].map(i => ({...last.status.members[0], name: `node-${i + 1}`, zone: ["east", "north", "west"][i % 3],
-                                                     state: i === 7 ? "down" : "up", down_ms: 5000}));
+    const members = [...Array(30).keys()].map(i => ({
+        ...last.status.members[0], name: `node-${i + 1}`, zone: ["east", "north", "west"][i % 3],
+        state: i === 7 ? "down" : "up", down_ms: 5000}));
     const owners = last.topology.owners.map((_, p) => [0, 1 + 3 * (p % 7), 2 + 3 * (p % 9)].map(step => members[(p + step) % 30].name));
     last = {...last, status: {...last.status, members, buckets: last.status.buckets.map(x => ({...x, n: 3}))},
             topology: {...last.topology, members: members.map(x => ({...x, state: "member"})), owners}};

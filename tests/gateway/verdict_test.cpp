@@ -45,7 +45,8 @@ TEST_F(Verdict, GivesALostZoneOneLine) {
   EXPECT_EQ(first_line(), "warning: east is down; all buckets still serve");
   EXPECT_EQ(
       findings(),
-      json::parse(R"([{"level": "warning", "age_ms": 4000, "text": "east (n5 and n6) is down: connection refused"}])"));
+      json::parse(
+          R"([{"level": "warning", "age_ms": 4000, "text": "zone east (n5 and n6) is down: connection refused"}])"));
 }
 
 TEST_F(Verdict, GivesASlowMemberOneCauseAndItsAge) {
@@ -69,6 +70,19 @@ TEST_F(Verdict, NeverSaysThatBucketsServeWhileRequestsFail) {
     EXPECT_EQ(first_line().find("serve"), std::string::npos) << first_line();
     EXPECT_EQ(findings().size(), 1U) << field;
   }
+}
+
+TEST_F(Verdict, FailsABucketOfWhichOnePartitionHasTooFewOwners) {
+  take_down(1);
+  for (const auto* settings :
+       {R"({"quorum": "sloppy", "r": 1, "w": 1, "copies_live": 0})",
+        R"({"quorum": "strict", "r": 1, "w": 3, "copies_live": 2})",
+        R"({"quorum": "strict", "r": "local", "w": "local", "n_per_zone": 2, "copies_live": 5})"}) {
+    status["buckets"][0].update(json::parse(settings));
+    EXPECT_EQ(first_line(), "failing: n2 is down; requests fail in bucket carts") << settings;
+  }
+  status["buckets"][0]["n_per_zone"] = 3;
+  EXPECT_EQ(first_line(), "warning: n2 is down; all buckets still serve");
 }
 
 TEST_F(Verdict, DoesNotCallMissingCopiesWell) {

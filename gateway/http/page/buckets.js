@@ -12,8 +12,8 @@ function showBuckets(buckets) {
   };
   const copies = x => [x.copies_live < x.copies_wanted ? "bad" : "", `${x.copies_live} of ${x.copies_wanted}`];
   const shown = buckets.filter(x => !x.unused), unused = buckets.filter(x => x.unused).map(x => x.db);
-  table("buckets", ["=DB", "=Name", "~=Mode", "#Keys", "#Size", "~#Requests/s", "~Primary", "#Live copies", "~Rules"], shown.map(
-    x => [String(x.db), x.name, x.mode, size(x, number(x.keys)), size(x, bytes(x.bytes)),
+  table("buckets", ["=DB", "Name", "~=Mode", "#Keys", "#Size", "~#Requests/s", "~Primary", "#Live copies", "~Rules"], shown.map(
+    x => [String(x.db), [x.name.length <= 12 ? "short" : "", x.name], x.mode, size(x, number(x.keys)), size(x, bytes(x.bytes)),
           x.requests_per_second === undefined ? "–" : number(x.requests_per_second), primary(x), copies(x), rules(x)]), "None.");
   const hint = ["The size is that of one copy, before compression.", shown.some(x => x.exact === false) ? "~ marks an estimate." : "",
                 unused.length > 0 ? `${many(unused.length, "unused db")}: ${unused.join(", ")}.` : ""].join(" ");
@@ -24,8 +24,9 @@ function showBuckets(buckets) {
 
 let largest = null; // The search so far: {bucket, keys, examined, unread, next, at}.
 
+const cut = text => text.length > 100 ? `${text.slice(0, 100)}…` : text;
 /// A key that is no text cannot be typed into the form.
-const keyCell = (bucket, x) => x.key !== undefined ? {text: x.key, key: x.key, bucket} : cell(x, "key", "hex");
+const keyCell = (bucket, x) => x.key !== undefined ? {text: cut(x.key), key: x.key, bucket} : cut(cell(x, "key", "hex"));
 
 /// Each call examines at most 100,000 keys, so a large bucket is examined further only on request.
 async function findLargest(bucket, goesOn) {
@@ -36,6 +37,7 @@ async function findLargest(bucket, goesOn) {
     search.keys = [...search.keys, ...told.keys].sort((a, b) => b.bytes - a.bytes).slice(0, 10);
     search.examined += told.examined;
     search.unread += told.unread_partitions;
+    search.isFiltered ||= told.filtered;
     search.next = told.next;
     search.problem = "";
   } catch (error) {
@@ -44,10 +46,12 @@ async function findLargest(bucket, goesOn) {
   if (search !== largest)
     return;
   table("largest", ["Key", "=Type", "#Elements", "#Size"], search.keys.map(
-    x => [keyCell(bucket, x), x.type, x.elements === undefined ? "–" : number(x.elements), bytes(x.bytes)]), search.problem || "None.");
+    x => [keyCell(bucket, x), x.type, x.elements === undefined ? "–" : number(x.elements),
+          (x.elements === undefined ? "" : "~") + bytes(x.bytes)]), search.problem || "None.");
   const extent = search.next || search.unread > 0 ? `a sample of ${many(search.examined, "key")}` : `all ${many(search.examined, "key")}`;
   $("examined").textContent = search.problem ? "" : `Among ${extent}, at ${clock(search.at)}.` +
-    (search.unread > 0 ? ` ${many(search.unread, "partition")} could not be read.` : "");
+    (search.unread > 0 ? ` ${many(search.unread, "partition")} could not be read.` : "") +
+    (search.isFiltered ? " Keys that you may not read are left out, and can hide smaller ones." : "");
   $("examine").textContent = search.next ? "Examine more" : "Examine again";
   $("examine").hidden = false;
 }

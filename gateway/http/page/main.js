@@ -26,7 +26,8 @@ async function look() {
   if (log)
     showSlow(log, told.node);
   else
-    table("slow", [], [], `Not shown: ${slow.reason.message}`);
+    for (const id of ["slow", "failed"])
+      table(id, [], [], `Not shown: ${slow.reason.message}`);
   showBuckets(told.buckets);
   showEvents();
   await showKeysOfBucket();

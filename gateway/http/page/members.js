@@ -28,6 +28,8 @@ function showZones(zones) {
 function stateOf(m) {
   if (m.vacated && m.state !== "up")
     return ["warn", "! down, vacated"];
+  if (m.state !== "up" && m.slow)
+    return ["bad", "✕ too slow, and left out"];
   if (m.state !== "up")
     return ["bad", m.state === "down" ? `✕ down for ${duration(m.down_ms)}` : "✕ not seen"];
   if (m.unfit)

@@ -4,13 +4,15 @@ let watched = null; // {bucket, key, told, timer}
 
 const isAway = x => x.holds === undefined;
 const replicaState = x => x.hint_for ? ["warn", `hint for ${x.hint_for.join(", ")}`] : isAway(x) ? ["bad", x.state] :
-  x.state !== "complete" ? ["warn", x.state] : x.behind ? ["warn", "behind"] : ["good", "current"];
+  x.state !== "complete" ? ["warn", x.state] : x.behind ? ["warn", "behind"] :
+  x.behind === false ? ["good", "current"] : ["", "unconfirmed"];
 
 function heldValue(x) {
-  if (isAway(x) || x.holds === "nothing" || x.holds === "tombstone")
+  if (isAway(x) || ["nothing", "tombstone", "change"].includes(x.holds))
     return isAway(x) ? "?" : `(${x.holds})`;
-  const line = v => (x.values.length > 1 ? `${v.version}  ` : "") + v.text + (x.holds === "string" && v.bytes > 200 ? `… (${bytes(v.bytes)})` : "");
-  const head = x.elements !== undefined ? `${x.holds}, ${many(x.elements, "element")}, ${bytes(x.bytes)}` :
+  const line = v => (x.values.length > 1 ? `${v.version}  ` : "") + v.text + (x.holds === "string" && v.bytes > 200 ? `… (${bytes(v.bytes)})` : "") +
+    (v.expired ? " (expired)" : "");
+  const head = x.elements !== undefined ? `${x.holds}, ${many(x.elements, "element")}, about ${bytes(x.bytes)}` :
     x.siblings ? `${x.siblings} siblings` : "";
   return [head, ...x.values.map(line)].filter(text => text).join("\n");
 }

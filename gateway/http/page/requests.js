@@ -72,7 +72,8 @@ function showSlow(slow, node) {
   const overHttp = slow.traces.filter(x => x.client === "HTTP" && !x.error).map(x => ({...x, ended_s: x.ended_ms / 1000}));
   const own = [...slow.requests.slice(0, 10), ...overHttp].map(
     x => ({...x, node, text: request(x, trace(x).explained), client: x.client_name || x.client}));
-  const all = [...own, ...slow.of_peers].sort((a, b) => b.ended_s - a.ended_s);
+  const isOfTools = x => /^KV\.(STATUS|TOPOLOGY SHOW)/i.test(x.text.text ?? x.text); // They would crowd out the clients'.
+  const all = [...own, ...slow.of_peers].filter(x => !isOfTools(x)).sort((a, b) => b.ended_s - a.ended_s);
   table("slow", ["=At", "=Node", "#Took", "…Request", "~=Client"], all.slice(0, 15).map(
     x => [clock(new Date(x.ended_s * 1000)), x.node, latency(x.micros / 1e6), x.text, x.client]), "None.");
   const failed = slow.traces.filter(x => x.error).slice(0, 10);
