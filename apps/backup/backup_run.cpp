@@ -160,9 +160,10 @@ void backup_run::choose_chain(saved_bucket bucket) {
     }
   }
   bucket.whole = chain.empty();
-  if (!bucket.whole && number_in(bucket.settings, "keep_changes_s") != 0)
-    bucket.feed = known->feed; // They hold until this run has read the bucket to its end.
-  bucket.in_import = !bucket.whole && known->in_import;
+  const auto* base = bucket.whole ? nullptr : known;
+  if (base != nullptr && number_in(bucket.settings, "keep_changes_s") != 0)
+    bucket.feed = base->feed; // They hold until this run has read the bucket to its end.
+  bucket.in_import = base != nullptr && base->in_import;
   chains_.push_back(std::move(chain));
   point_.buckets.push_back(std::move(bucket));
 }

@@ -250,8 +250,8 @@ private:
       auto trouble = row != nullptr ? trouble_of(*row) : "";
       auto is_unserved = b.contains("unserved") || (row == nullptr && lacks_members_ && lacks_owners(b));
       if (is_unserved && !lacks_quorum)
-        trouble = "too few owners can be used, so requests fail for some or all keys" +
-                  (trouble.empty() ? "" : "; " + trouble);
+        trouble = fmt::format("too few owners can be used, so requests fail for some or all keys{}{}",
+                              trouble.empty() ? "" : "; ", trouble);
       if (lacks_quorum || is_unserved)
         failing_.push_back(name);
       if (!trouble.empty())

@@ -113,13 +113,13 @@ std::vector<feed_call::page_order> feed_call::next_round() {
     listings += lists[i] ? 1 : 0;
   }
   std::vector<std::pair<size_t, uint64_t>> chosen; // With the keys of each.
-  auto unassigned = keys_left_;
+  auto unassigned = keys_left_, per_listing = keys_left_ / std::max<size_t>(listings, 1) + 1;
   for (size_t n = 0, first = cursor.turn; n < parts_.size() && unassigned > 0; ++n) {
     auto i = (first + n) % parts_.size();
     const auto& x = parts_[i];
     if (x.sources.empty() || (x.backlog == 0 && !lists[i]))
       continue;
-    auto expected = std::min(x.backlog + (lists[i] ? keys_left_ / listings + 1 : 0), page_query::keys_limit());
+    auto expected = std::min(x.backlog + (lists[i] ? per_listing : 0), page_query::keys_limit());
     chosen.emplace_back(i, std::min(2 * expected + 8, unassigned)); // Further writes may have arrived since the survey.
     unassigned -= std::min(expected, unassigned);
     cursor.turn = static_cast<uint32_t>((i + 1) % parts_.size());

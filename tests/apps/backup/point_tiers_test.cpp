@@ -59,7 +59,7 @@ TEST(Moment, TakesTheUsualSpellings) {
         "2027-01-05 14:02:00 CET (+0100)", "10 minutes ago", "10m ago", "-10min", "now-600s", "@1799154120"})
     EXPECT_EQ(parse_moment_ms(text, now), at) << text;
   EXPECT_EQ(parse_moment_ms("yesterday 14:02", now), at - 86'400'000);
-  EXPECT_EQ(parse_moment_ms("14:30", now), at + 28 * 60'000 - 86'400'000);
+  EXPECT_EQ(parse_moment_ms("14:30", now), at + 1'680'000 - 86'400'000);
   EXPECT_EQ(parse_moment_ms("1h30m ago", now), now - 5'400'000);
   for (const auto* text : {"", "14", "24:00", "14:60", "14:2", "13pm", "2027-02-30", "2027-03-28 02:30", "10m",
                            "14:02 EST", "@", "yesterday"})
