@@ -1,6 +1,7 @@
 #include "apps/backup/backup_report.hpp"
 
 #include "apps/ctl/status_table.hpp"
+#include "base/containers.hpp"
 #include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "protocol/topology/topology_costs.hpp"
@@ -63,24 +64,61 @@ void tell_result(const backup_summary& summary) {
     std::cout << fmt::format("backup {} is kept, because the newer ones may lack something that it has\n", number);
 }
 
+bool is_damage(const std::string& finding) {
+  return finding.find(" is damaged") != std::string::npos || finding.find(" is missing") != std::string::npos;
+}
+
 bool is_running(const archive& backups, const backup_point& x) {
   return !x.complete && &x == &backups.points().back() && backups.target().has_other_writer();
 }
 
-void print_list(const archive& backups) {
+/// What is wrong with the files of each backup that was examined, by its number.
+using findings = std::map<uint64_t, std::vector<std::string>>;
+
+/// A list stays quick, so it examines only the newest backups, as far as that is cheap.
+findings examine(archive& backups, const backup_options& options) {
+  damage_check check{backups, options.quiet};
+  findings found;
+  for (auto x = backups.points().rbegin(); x != backups.points().rend(); ++x) {
+    if (!x->complete)
+      continue;
+    auto damages = options.check ? check.of(*x) : check.if_cheap(*x);
+    if (!damages)
+      break;
+    found[x->number] = std::move(*damages);
+  }
+  return found;
+}
+
+/// The state that replaces the one with which the run has ended, or empty.
+std::string present_state(const archive& backups, const findings& found, const backup_point& x) {
+  if (auto own = found.find(x.number); own != found.end() && !own->second.empty())
+    return any_of(own->second, is_damage) ? "damaged" : "unreadable";
+  return is_running(backups, x) ? "running" : "";
+}
+
+void print_list(const archive& backups, const findings& found) {
   std::vector<std::vector<std::string>> rows{
       {"backup", "begun", "took", "cluster", "buckets", "keys", "added", "state"}};
   std::string marks;
+  uint64_t last_unread = 0;
   for (const auto& x : backups.points()) {
-    rows.push_back(
-        {std::to_string(x.number), moment_in_words(x.begun_ms),
-         x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
-         std::to_string(x.buckets.size()), x.complete ? (x.has_estimates() ? "~" : "") + std::to_string(x.keys()) : "-",
-         protocol::bytes_in_words(x.bytes()),
-         is_running(backups, x) ? "running" : state_of(x) + (x.complete ? "" : ": the next one uses what it has")});
+    auto state = present_state(backups, found, x);
+    if (auto own = found.find(x.number); own == found.end() && x.complete)
+      last_unread = x.number;
+    else if (own != found.end() && !own->second.empty())
+      marks += fmt::format("backup {}: {}\n", x.number, harmless(own->second.front()));
+    rows.push_back({std::to_string(x.number), moment_in_words(x.begun_ms),
+                    x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
+                    std::to_string(x.buckets.size()),
+                    x.complete ? (x.has_estimates() ? "~" : "") + std::to_string(x.keys()) : "-",
+                    protocol::bytes_in_words(x.bytes()),
+                    !state.empty() ? state : state_of(x) + (x.complete ? "" : ": the next one uses what it has")});
     for (const auto& mark : marks_of(x))
       marks += fmt::format("backup {}: {}\n", x.number, harmless(mark));
   }
+  if (last_unread != 0)
+    marks += fmt::format("the files up to backup {} were not read: --check verifies them\n", last_unread);
   std::cout << format_table(rows) << (marks.empty() ? "" : "\n") << marks;
 }
 
@@ -124,16 +162,18 @@ int report_backups(const backup_options& options) {
     std::cerr << fmt::format(
         "backup {} stays until --keep passes it: put its backup.json back from a copy, or delete {}\n", number,
         backups.target().path_of(folder_of(number)));
-  damage_check check{backups, options.quiet};
+  auto found = is_open ? examine(backups, options) : findings{};
   for (size_t i = 0; is_open && i < backups.points().size(); ++i) {
     const auto& x = backups.points()[i];
     all.push_back(described(x));
-    if (is_running(backups, x))
-      all.back()["state"] = "running";
-    if (!options.check || !x.complete)
+    if (auto state = present_state(backups, found, x); !state.empty())
+      all.back()["state"] = state;
+    if (found.count(x.number) == 0)
       continue;
-    auto damages = check.of(x);
+    const auto& damages = found.at(x.number);
     all.back()["damage"] = damages;
+    if (!options.check)
+      continue;
     for (const auto& what : damages)
       errors.add(fmt::format("backup {}: {}", x.number, what));
     if (auto state = harmless(state_of(x)); damages.empty() && !options.quiet && !options.json)
@@ -143,7 +183,7 @@ int report_backups(const backup_options& options) {
   if (options.json)
     print_json({{"backups", std::move(all)}}, errors);
   else if (options.list && is_open)
-    print_list(backups);
+    print_list(backups, found);
   return errors.tell();
 }
 

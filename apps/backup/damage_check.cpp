@@ -4,42 +4,55 @@
 #include "apps/transfer/progress.hpp"
 
 #include <algorithm>
-#include <set>
 
 namespace crema::cli {
 
-std::vector<std::string> damage_check::of(const backup_point& point, const std::string& bucket) {
-  std::set<std::string> wrong;
-  std::vector<const file_facts*> files;
-  uint64_t bytes = 0;
+damage_check::needs damage_check::needs_of(const backup_point& point, const std::string& bucket) {
+  needs x;
   for (const auto& b : point.buckets) {
     if (!bucket.empty() && !b.is_called(bucket))
       continue;
     auto chain = archive_.chain_of(point, b.name());
     if (chain.empty())
-      wrong.insert(archive_.error());
+      x.wrong.insert(archive_.error());
     for (const auto* saved : chain)
       for (const auto& part : saved->parts)
         for (const auto* file : {&part.keys, &part.values})
           if (known_.count(file->name) == 0) {
-            files.push_back(file);
-            bytes += file->bytes;
+            x.unread.push_back(file);
+            x.unread_bytes += file->bytes;
           } else if (const auto& why = known_[file->name]; !why.empty()) {
-            wrong.insert(file->name + " " + why);
+            x.wrong.insert(file->name + " " + why);
           }
   }
-  progress shown{quiet_, bytes, "files checked"};
+  return x;
+}
+
+std::vector<std::string> damage_check::read(needs x) {
+  progress shown{quiet_, x.unread_bytes, "files checked"};
   uint64_t done = 0, count = 0;
-  for (const auto* file : files) {
+  for (const auto* file : x.unread) {
     if (interrupted())
       return {"interrupted"};
     const auto& why = known_[file->name] = damage_of(archive_.target(), *file);
     if (!why.empty())
-      wrong.insert(file->name + " " + why);
+      x.wrong.insert(file->name + " " + why);
     done += file->bytes;
     shown.show(++count, done, done);
   }
-  return {wrong.begin(), wrong.end()};
+  read_bytes_ += done;
+  return {x.wrong.begin(), x.wrong.end()};
+}
+
+std::vector<std::string> damage_check::of(const backup_point& point, const std::string& bucket) {
+  return read(needs_of(point, bucket));
+}
+
+std::optional<std::vector<std::string>> damage_check::if_cheap(const backup_point& point) {
+  auto x = needs_of(point, "");
+  if (known_.size() + x.unread.size() > cheap_files_max || read_bytes_ + x.unread_bytes > cheap_bytes_max)
+    return std::nullopt;
+  return read(std::move(x));
 }
 
 const backup_point* damage_check::whole_before(const backup_point& point, const std::string& bucket) {

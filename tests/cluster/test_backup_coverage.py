@@ -302,6 +302,17 @@ class Files(CoverageCase):
         self.assertEqual(self.backup([self.node], "--full")["changed"], 80)
         checked = json.loads(self.tool([self.node], "backup", "saved", "--check", "--json", code=1).stdout)
         self.assertEqual([x["damage"] for x in checked["backups"]], [["0001/default-1.values.zst is damaged"], [], []])
+        self.assertRegex(self.tool([self.node], "backup", "saved", "--list").stdout,
+                         r"(?s)\n *1 .* damaged\n *2 .* complete\n *3 .* complete\n\nbackup 1: 0001/default-1.values.zst is damaged\n$")
+
+    def test_a_list_names_the_backups_that_it_has_not_read(self):
+        for number in range(51):
+            self.node.ask("SET", "key", number)
+            self.backup([self.node], "--full")
+        listed = self.listed(self.node)
+        read = [x["backup"] for x in listed if "damage" in x]
+        self.assertEqual(read[-1], 51)
+        self.assertIn(f"the files up to backup {read[0] - 1} were not read", self.tool([self.node], "backup", "saved", "--list").stdout)
 
     def test_pruning_counts_only_backups_that_can_be_restored(self):
         for prefix in "abc":
