@@ -119,8 +119,10 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
     if (const auto& where = nodes_[asked_++]; client->connect(where)) {
       found_ = true;
       auto reply = client->call(first);
-      auto is_disabled = reply && reply->text.rfind("ERR unknown command 'CONFIG'", 0) == 0; // By rename-command.
-      if (is_disabled || (reply && !reply->is_error())) {
+      // CONFIG only shows that a node answers, so it may be renamed or forbidden to this user.
+      auto is_barred = reply && first.front() == "CONFIG" &&
+                       (reply->text.rfind("ERR unknown command", 0) == 0 || reply->text.rfind("NOPERM", 0) == 0);
+      if (is_barred || (reply && !reply->is_error())) {
         client->set_timeout(timeout_);
         return client;
       }

@@ -90,6 +90,11 @@ class Usage(CommandLine):
         for words in [("status", *there, "--json"), ("ctl", *there, "status", "--json"), ("ctl", "--json", *there, "status")]:
             self.assertEqual(json.loads(self.said(*words))["node"], "n1")
 
+    def test_the_status_needs_no_other_right(self):
+        node = self.cluster(1)["n1"]
+        self.assertEqual(node.ask("ACL", "SETUSER", "watcher", "on", ">secret", "+kv.status"), "OK")
+        self.assertRegex(self.said("status", "--address", f"redis://watcher:secret@{node.host}:{node.port}"), r"\AOK: ")
+
     def test_a_repair_takes_one_order(self):
         self.assertIn("--pause", self.said("ctl", "repair", "--pause", "--cancel", code=2))
 
