@@ -108,8 +108,13 @@ private:
     auto x = how == proof::secret ? connect_with_secret(a) : reach(a);
     if (!x)
       return std::nullopt;
-    if (how == proof::tls)
-      return begin_tls(*x) ? std::move(x) : std::nullopt;
+    if (how == proof::tls) {
+      if (begin_tls(*x))
+        return x;
+      if (trust_.own.requires_tls() && answered_ && why_ != proof_refused && answers(a, secret_opening()))
+        why_ = caf::make_error(proof_refused, "TLS: it does not speak TLS, which this node requires");
+      return std::nullopt;
+    }
     if (wait_for(POLLIN, x->fd, limit_, stopping_) != 0)
       why_ = caf::sec::connection_timeout;
     else if (how == proof::none && !trust_.peer.empty() && !has_unread_byte(x->fd))
@@ -119,18 +124,23 @@ private:
     return std::nullopt;
   }
 
-  /// A member that demands a proof closes without a word, and so does a TCP proxy in front of a dead member. Only the
-  /// member answers the start of a handshake: with its challenge, or with a TLS alert.
+  /// A member that wants another proof closes without a word, and so does a TCP proxy in front of a dead member. Only
+  /// the member answers the start of a handshake: with its challenge, its greeting, or a TLS alert.
+  bool answers(const addrinfo& a, const std::string& opening) const {
+    auto x = open_socket(a);
+    return x && ::send(x->fd, opening.data(), opening.size(), MSG_NOSIGNAL) > 0 &&
+           wait_for(POLLIN, x->fd, limit_, stopping_) != ETIMEDOUT && has_unread_byte(x->fd);
+  }
+
+  static std::string secret_opening() {
+    return std::string{secret_exchange::prefix} + config::random_bytes(config::peer_secret::proof_bytes);
+  }
+
   caf::error cause_of_silent_close(const addrinfo& a) const {
-    auto answers = [&](const std::string& opening) {
-      auto x = open_socket(a);
-      return x && ::send(x->fd, opening.data(), opening.size(), MSG_NOSIGNAL) > 0 &&
-             wait_for(POLLIN, x->fd, limit_, stopping_) != ETIMEDOUT && has_unread_byte(x->fd);
-    };
     const std::string empty_client_hello{tls::first_byte, 3, 1, 0, 4, 1, 0, 0, 0};
-    if (answers(std::string{secret_exchange::prefix} + config::random_bytes(config::peer_secret::proof_bytes)))
+    if (answers(a, secret_opening()))
       return caf::make_error(proof_refused, "it requires a cluster secret that this node lacks");
-    if (answers(empty_client_hello))
+    if (answers(a, empty_client_hello))
       return caf::make_error(proof_refused, "it requires TLS");
     return caf::make_error(caf::sec::runtime_error,
                            "the connection closes without an answer, as at a proxy whose node is down");

@@ -324,6 +324,7 @@ class Peers(TlsCase):
             node.wait_ready()
             wait_until(lambda node=node: "does not speak TLS" in node.log_text(), CHANGE, "the log says why")
             self.assertEqual((node.sees("n1", "up"), node.sees("n2", "up"), node.sees("n3", "up")), (True, True, False))
+            wait_until(lambda node=node: "does not speak TLS" in node.status()["members"][2]["why"], CHANGE, "the status says why")
 
     def test_a_node_joins_where_tls_is_required(self):
         cluster = self.prepared(2)
