@@ -29,8 +29,8 @@ constexpr size_t times_in = (size_t{0} + ... + (std::is_same_v<Message, Others> 
 template <class List, class... Handled>
 constexpr bool is_as_listed = false;
 template <class... Listed, class... Handled>
-constexpr bool is_as_listed<accepts<Listed...>, Handled...> = sizeof...(Listed) == sizeof...(Handled) &&
-                                                              ((times_in<Listed, Handled...> == 1) && ...);
+constexpr bool is_as_listed<accepts<Listed...>, Handled...> =
+    sizeof...(Listed) == sizeof...(Handled) && ((times_in<Listed, Handled...> == 1) && ...);
 
 template <class List, class... Handlers>
 caf::behavior behavior_of(Handlers... handlers) {

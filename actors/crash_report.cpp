@@ -45,7 +45,7 @@ void on_fatal_signal(int signal) {
 
 void report_crashes(std::shared_ptr<spdlog::logger> log) {
   crash_log = std::move(log);
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = on_fatal_signal;
   action.sa_flags = SA_ONSTACK;
   for (auto signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT})

@@ -99,7 +99,7 @@ std::vector<std::string> hosts_of(const config::node_config& node) {
         hosts.emplace_back(text);
     }
   }
-  if (any_of(hosts, [](const auto& x) { return x == "::1" || x.rfind("127.", 0) == 0; }))
+  if (any_of(hosts, [](const auto& x) { return x == "::1" || x.starts_with("127."); }))
     hosts.emplace_back("localhost");
   return hosts;
 }

@@ -1,4 +1,3 @@
 # Small pure tools and the vocabulary that every other folder shares.
 find_library(XXHASH_LIBRARY xxhash REQUIRED)
-find_path(EXPECTED_INCLUDES tl/expected.hpp REQUIRED)
 crema_library(base ${XXHASH_LIBRARY})

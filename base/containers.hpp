@@ -1,42 +1,14 @@
-// Searching and erasing in a whole container, which C++17 offers only through pairs of iterators.
+// Searching in a whole container.
 #pragma once
 
 #include <algorithm>
-#include <iterator>
-#include <type_traits>
 
 namespace crema {
 
-/// As in C++20: keeps the order, and asks about each element once.
-template <class Container, class Condition>
-void erase_if(Container& all, Condition is_erased) {
-  using category = typename std::iterator_traits<decltype(all.begin())>::iterator_category;
-  if constexpr (std::is_base_of_v<std::random_access_iterator_tag, category>)
-    all.erase(std::remove_if(all.begin(), all.end(), is_erased), all.end());
-  else
-    for (auto x = all.begin(); x != all.end();)
-      x = is_erased(*x) ? all.erase(x) : std::next(x);
-}
-
-template <class Range, class Condition>
-bool any_of(Range&& all, Condition holds) {
-  return std::any_of(all.begin(), all.end(), holds);
-}
-
-template <class Range, class Condition>
-bool all_of(Range&& all, Condition holds) {
-  return std::all_of(all.begin(), all.end(), holds);
-}
-
-template <class Range, class Condition>
-bool none_of(Range&& all, Condition holds) {
-  return std::none_of(all.begin(), all.end(), holds);
-}
-
-template <class Range, class Condition>
-auto count_if(Range&& all, Condition holds) {
-  return std::count_if(all.begin(), all.end(), holds);
-}
+using std::ranges::all_of;
+using std::ranges::any_of;
+using std::ranges::count_if;
+using std::ranges::none_of;
 
 /// A linear search.
 template <class Range, class Value>

@@ -23,7 +23,7 @@ public:
     kept_.insert(hash);
     while (kept_.size() > kept_max) {
       ++depth_;
-      erase_if(kept_, [&](const auto& x) { return !sampled(x); });
+      std::erase_if(kept_, [&](const auto& x) { return !sampled(x); });
     }
   }
 

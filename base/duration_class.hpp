@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 
@@ -18,7 +19,7 @@ struct duration_class {
     constexpr uint64_t longest = (uint64_t{1} << powers) - 1;
     // The part is what the two bits behind the first say; below four the classes are too fine, which does no harm.
     auto scaled = std::clamp<uint64_t>(micros, 1, longest) * parts;
-    auto power = 63U - static_cast<unsigned>(__builtin_clzll(scaled));
+    auto power = static_cast<unsigned>(std::bit_width(scaled)) - 1;
     return size_t{power - 2} * parts + ((scaled >> (power - 2)) & (parts - 1));
   }
   /// What all durations of the class are below, in microseconds; below four, what they are.

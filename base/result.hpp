@@ -3,8 +3,7 @@
 
 #include "base/types.hpp"
 
-#include <tl/expected.hpp>
-
+#include <expected>
 #include <string>
 #include <utility>
 
@@ -17,9 +16,9 @@ struct failure {
 };
 
 template <class T>
-using result = tl::expected<T, failure>;
+using result = std::expected<T, failure>;
 /// Converts to a failed result of any type.
-using unexpected = tl::unexpected<failure>;
+using unexpected = std::unexpected<failure>;
 
 inline unexpected fail(errc why, std::string text) { return unexpected{failure{why, std::move(text)}}; }
 inline unexpected fail(std::string text) { return fail(errc::bad_request, std::move(text)); }

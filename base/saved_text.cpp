@@ -10,13 +10,11 @@ namespace {
 
 constexpr std::string_view blanks = " \t\r\n";
 
-bool begins_with(std::string_view text, std::string_view start) { return text.substr(0, start.size()) == start; }
-
 result<std::string_view> without_byte_order_mark(std::string_view bytes) {
   constexpr std::string_view mark = "\xef\xbb\xbf";
-  if (begins_with(bytes, "\xff\xfe") || begins_with(bytes, "\xfe\xff"))
+  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff"))
     return fail("is UTF-16 text: save it as UTF-8");
-  return bytes.substr(begins_with(bytes, mark) ? mark.size() : 0);
+  return bytes.substr(bytes.starts_with(mark) ? mark.size() : 0);
 }
 
 std::vector<saved_line> lines_with_text(const std::vector<std::string_view>& all) {
@@ -30,7 +28,7 @@ std::vector<saved_line> lines_with_text(const std::vector<std::string_view>& all
 template <class Condition>
 std::vector<saved_line> without_lines(std::vector<saved_line> lines, Condition is_left_out) {
   auto fits = [&is_left_out](const saved_line& x) { return is_left_out(without_blanks(x.text)); };
-  erase_if(lines, fits);
+  std::erase_if(lines, fits);
   return lines;
 }
 
@@ -59,7 +57,7 @@ result<std::vector<saved_line>> secret_lines(std::string_view bytes) {
   auto is_comment = [is_alone = lines.size() == 1](std::string_view line) {
     if (line.front() == '#')
       return !is_alone || !is_one_word(line);
-    return (line.front() == ';' || begins_with(line, "//")) && !is_one_word(line);
+    return (line.front() == ';' || line.starts_with("//")) && !is_one_word(line);
   };
   return without_lines(std::move(lines), is_comment);
 }

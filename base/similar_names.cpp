@@ -14,7 +14,7 @@ bool is_numeral(char c) { return c >= '0' && c <= '9'; }
 std::string essence_of(std::string_view name) {
   std::string essence;
   for (size_t i = 0; i < name.size(); ++i)
-    if (std::string_view{"-_.: "}.find(name[i]) == std::string_view::npos)
+    if (!std::string_view{"-_.: "}.contains(name[i]))
       essence += to_lower(name[i]);
     else if (i > 0 && i + 1 < name.size() && is_numeral(name[i - 1]) && is_numeral(name[i + 1]))
       essence += '-';
@@ -68,7 +68,7 @@ std::vector<std::string> similar_name_warnings(std::string_view kind, const name
   constexpr size_t warnings_max = 10;
   std::vector<compared_name> known, added;
   for (const auto& name : after)
-    (before.count(name) > 0 ? known : added).emplace_back(name);
+    (before.contains(name) ? known : added).emplace_back(name);
   std::vector<std::string> warnings;
   for (auto x = added.begin(); x != added.end() && warnings.size() < warnings_max; ++x) {
     auto other = std::find_if(known.begin(), known.end(), [&x](const auto& y) { return x->nearly_equals(y); });

@@ -67,7 +67,7 @@ inline std::string joined(const std::vector<std::string>& words, std::string_vie
 
 /// "127.0.0.1:6401", "[::1]:6401"
 inline std::string address_text(const std::string& host, unsigned port) {
-  return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + std::to_string(port);
+  return (!host.contains(':') ? host : "[" + host + "]") + ":" + std::to_string(port);
 }
 
 } // namespace crema

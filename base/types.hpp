@@ -3,6 +3,7 @@
 
 #include "base/containers.hpp"
 
+#include <compare>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -24,11 +25,7 @@ using partition_id = uint16_t;
 struct vnode_id {
   bucket_id bucket = 0;
   partition_id partition = 0;
-  friend bool operator==(vnode_id a, vnode_id b) { return a.bucket == b.bucket && a.partition == b.partition; }
-  friend bool operator!=(vnode_id a, vnode_id b) { return !(a == b); }
-  friend bool operator<(vnode_id a, vnode_id b) {
-    return std::tie(a.bucket, a.partition) < std::tie(b.bucket, b.partition);
-  }
+  friend auto operator<=>(vnode_id, vnode_id) = default;
 };
 
 /// Every vnode has two places in its node's store, which keep its data under vnode ids of their own: one holds the
@@ -45,11 +42,7 @@ using replica_id = uint64_t;
 struct dot {
   replica_id replica = 0;
   uint64_t counter = 0;
-  friend bool operator==(const dot& a, const dot& b) { return a.replica == b.replica && a.counter == b.counter; }
-  friend bool operator!=(const dot& a, const dot& b) { return !(a == b); }
-  friend bool operator<(const dot& a, const dot& b) {
-    return std::tie(a.replica, a.counter) < std::tie(b.replica, b.counter);
-  }
+  friend auto operator<=>(const dot&, const dot&) = default;
 };
 
 /// Hybrid logical time: microseconds since 1970 in the upper 52 bits, a logical count in the lower 12.

@@ -356,11 +356,11 @@ private:
   }
 
   void failed(const connection& c, const request& done, const std::string& error) {
-    auto unknown = error.find("outcome unknown") != std::string::npos;
+    auto unknown = error.contains("outcome unknown");
     ++(unknown ? numbers_.unknown : numbers_.failed);
     numbers_.show("through " + std::to_string(c.port) + ": " + error);
     if (done.write)
-      ledger_.failed(done.key, done.version, !unknown && error.rfind("TIMEOUT", 0) != 0);
+      ledger_.failed(done.key, done.version, !unknown && !error.starts_with("TIMEOUT"));
   }
 
   // -- Connections --
@@ -467,7 +467,7 @@ int main(int argc, char** argv) {
   std::map<std::string, uint64_t> given;
   for (int i = 1; i + 1 < argc; i += 2)
     given[argv[i]] = std::strtoull(argv[i + 1], nullptr, 10);
-  auto number = [&](const char* name, uint64_t otherwise) { return given.count(name) > 0 ? given[name] : otherwise; };
+  auto number = [&](const char* name, uint64_t otherwise) { return given.contains(name) ? given[name] : otherwise; };
   o.keys = static_cast<uint32_t>(number("--keys", o.keys));
   o.value_bytes = number("--value-bytes", o.value_bytes);
   o.connections = static_cast<uint32_t>(number("--connections", o.connections));

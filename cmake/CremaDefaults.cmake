@@ -9,6 +9,7 @@ if(CREMA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CREMA_CCACHE})
 endif()
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+include(StandardLibrary)
 find_package(Threads REQUIRED)
 
 # Release keeps assertions: a broken invariant must stop a storage node, not corrupt it.
@@ -20,8 +21,8 @@ string(REPLACE "-O3" "-O1 -finline-small-functions -findirect-inlining -foptimiz
 add_library(crema_options INTERFACE)
 target_include_directories(crema_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(crema_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual)
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15 AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13))
-  target_compile_options(crema_options INTERFACE -Werror) # Of Debian 12's compilers: what newer ones warn of must not stop a build.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 17)
+  target_compile_options(crema_options INTERFACE -Werror) # The warnings of a newer compiler must not stop a build.
 endif()
 target_link_libraries(crema_options INTERFACE Threads::Threads)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -56,12 +56,12 @@ struct field_operation {
   /// Reads the type, the offset and the operand.
   result<void> read(argument_reader& in) {
     auto type = in.next(), place = in.next();
-    is_signed = type.substr(0, 1) == "i";
-    auto width = is_signed || type.substr(0, 1) == "u" ? to_integer(type.substr(1)).value_or(0) : 0;
+    is_signed = type.starts_with("i");
+    auto width = is_signed || type.starts_with("u") ? to_integer(type.substr(1)).value_or(0) : 0;
     if (width < 1 || width > (is_signed ? 64 : 63))
       return fail("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.");
     bits = static_cast<size_t>(width);
-    auto counts_fields = place.substr(0, 1) == "#";
+    auto counts_fields = place.starts_with("#");
     auto first_bit =
         wide_integer{to_integer(place.substr(counts_fields ? 1 : 0)).value_or(-1)} * (counts_fields ? width : 1);
     auto bytes_max = what == kind::get ? (size_t{512} << 20) + 8 : value_bytes_max; // The former as in Redis.

@@ -4,6 +4,7 @@
 #include "commands/table.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -56,7 +57,7 @@ public:
     int64_t ones = 0;
     while (at_ <= last_) {
       auto whole = word();
-      ones += whole ? __builtin_popcountll(*whole) : static_cast<int>(bit());
+      ones += whole ? std::popcount(*whole) : static_cast<int>(bit());
       at_ += whole ? word_bits : 1;
     }
     return ones;

@@ -94,11 +94,11 @@ public:
   static result<geo_query> parse(argument_reader in) {
     geo_query query;
     auto name = to_lower(in.command());
-    query.is_search_ = name.rfind("geosearch", 0) == 0;
+    query.is_search_ = name.starts_with("geosearch");
     query.may_store_ = name == "georadius" || name == "georadiusbymember";
     query.store_at = name == "geosearchstore" ? 1 : 0;
     if (!query.is_search_) {
-      CREMA_CHECK(query.take_centre(in, name.rfind("georadiusbymember", 0) == 0));
+      CREMA_CHECK(query.take_centre(in, name.starts_with("georadiusbymember")));
       CREMA_CHECK(query.take_shape(in, false));
     }
     while (in.more())

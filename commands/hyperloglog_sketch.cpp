@@ -3,6 +3,7 @@
 #include "base/bytes.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <numeric>
 #include <utility>
@@ -63,7 +64,7 @@ double tau(double x) {
 
 result<void> hyperloglog_sketch::merge(std::string_view encoded) {
   auto is_dense = encoded.size() == hll_header_bytes + hll_dense_bytes && encoded[4] == 0;
-  if (encoded.size() < hll_header_bytes || encoded.substr(0, 4) != "HYLL" || (!is_dense && encoded[4] != 1))
+  if (encoded.size() < hll_header_bytes || !encoded.starts_with("HYLL") || (!is_dense && encoded[4] != 1))
     return fail("WRONGTYPE Key is not a valid HyperLogLog string value.");
   encoded.remove_prefix(hll_header_bytes);
   if (!is_dense && !merge_sparse(encoded))
@@ -97,7 +98,7 @@ bool hyperloglog_sketch::merge_sparse(std::string_view runs) {
 
 bool hyperloglog_sketch::add(std::string_view element) {
   auto hash = murmur_hash(element);
-  auto rank = static_cast<uint8_t>(__builtin_ctzll(hash >> index_bits | uint64_t{1} << (64 - index_bits)) + 1);
+  auto rank = static_cast<uint8_t>(std::countr_zero(hash >> index_bits | uint64_t{1} << (64 - index_bits)) + 1);
   auto& own = registers_[hash % register_count];
   return std::exchange(own, std::max(own, rank)) < rank;
 }

@@ -72,7 +72,7 @@ const std::optional<entry>& keyspace::at(const std::string& key) {
 }
 
 void keyspace::change(const std::string& key, std::optional<entry> x) {
-  if (read_.count(key) > 0 || may_have_pages(key))
+  if (read_.contains(key) || may_have_pages(key))
     if (const auto& old = at(key))
       discard_pages(*old, pages_);
   update(key, std::move(x));
@@ -211,7 +211,7 @@ listed_page keyspace::list(const listed_range& range, size_t count) {
   auto page = is_flushed_ ? listed_page{} : stored_.list(range, count);
   auto& keys = page.keys;
   meter().charge_items(keys.size());
-  erase_if(keys, [this](const auto& key) { return changed_.count(key) > 0; });
+  std::erase_if(keys, [this](const auto& key) { return changed_.contains(key); });
   auto unchanged = keys.size();
   listed_range covered{range.after, page.ended.value_or(range.until)};
   for (auto x = changed_.upper_bound(range.after);

@@ -141,7 +141,7 @@ public:
   result<const entry*> find_as(const std::string& key, value_type type);
   /// As find_as(), and the entry has the whole value even if the string is paged. Charges for one copy of the value.
   result<const entry*> find_string(const std::string& key);
-  bool may_have_pages(const std::string& key) { return changed_.count(key) > 0 || stored_.may_have_pages(key); }
+  bool may_have_pages(const std::string& key) { return changed_.contains(key) || stored_.may_have_pages(key); }
   // These are as in stored_keys. A page has at most `count` keys.
   listed_page list(const listed_range& range, size_t count);
   std::string sample(uint64_t seed) { return changed_.empty() && !is_flushed_ ? stored_.sample(seed) : ""; }

@@ -235,11 +235,11 @@ result<reply> lpos(const arguments& args, keyspace& keys) {
       search.skipped = limit_or_all(rank) - 1;
     } else if (in.take_with_value("count")) {
       CREMA_TRY(search.matches_max,
-                parse_in_range(in.next(), 0, INT64_MAX, "COUNT can't be negative").map(limit_or_all));
+                parse_in_range(in.next(), 0, INT64_MAX, "COUNT can't be negative").transform(limit_or_all));
       has_count = true;
     } else if (in.take_with_value("maxlen")) {
       CREMA_TRY(search.compared_max,
-                parse_in_range(in.next(), 0, INT64_MAX, "MAXLEN can't be negative").map(limit_or_all));
+                parse_in_range(in.next(), 0, INT64_MAX, "MAXLEN can't be negative").transform(limit_or_all));
     } else {
       return syntax_error();
     }

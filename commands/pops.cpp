@@ -91,7 +91,7 @@ arguments put_back_command(const arguments& popped_by, const reply& popped) {
     return {};
   arguments back{"", std::string{names_key ? texts.front() : popped_by[1]}};
   auto first = texts.begin() + (names_key ? 1 : 0);
-  if (name.find("zpop") != std::string::npos || name.find("zmpop") != std::string::npos) {
+  if (name.contains("zpop") || name.contains("zmpop")) {
     back[0] = "zadd";
     back.emplace_back("nx");
     for (auto member = first; texts.end() - member >= 2; member += 2)
@@ -102,7 +102,7 @@ arguments put_back_command(const arguments& popped_by, const reply& popped) {
     auto pop = parse_multi_pop(popped_by, value_type::list, name == "blmpop", 0);
     back[0] = pop && pop->from_back ? "rpush" : "lpush";
   } else if (name == "lpop" || name == "blpop" || name == "rpop" || name == "brpop") {
-    back[0] = name.find('l') != std::string::npos ? "lpush" : "rpush";
+    back[0] = name.contains('l') ? "lpush" : "rpush";
   } else if (name == "spop") {
     back[0] = "sadd";
   } else {

@@ -30,7 +30,7 @@ void discard_reply(work_meter& meter, reply& x) {
 
 void reply_items::check_count(uint64_t count) {
   if (count > exchange_bytes_max / reply{}.bytes())
-    throw request_aborted{too_large_a_reply().value().text};
+    throw request_aborted{too_large_a_reply().error().text};
 }
 
 void reply_items::reserve(uint64_t count) {
@@ -45,7 +45,7 @@ void reply_items::add(reply x) {
     auto all = take();
     discard_reply(meter_, all);
     discard_reply(meter_, x);
-    throw request_aborted{too_large_a_reply().value().text};
+    throw request_aborted{too_large_a_reply().error().text};
   }
   metered_push(meter_, items_, std::move(x));
 }

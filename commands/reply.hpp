@@ -78,7 +78,6 @@ struct reply {
   friend bool operator==(const reply& a, const reply& b) {
     return a.what == b.what && a.number == b.number && a.text == b.text && a.items == b.items;
   }
-  friend bool operator!=(const reply& a, const reply& b) { return !(a == b); }
 };
 
 /// Frees a reply that may have millions of items, and charges the meter meanwhile.

@@ -40,7 +40,7 @@ struct sort_options {
     return options;
   }
 
-  bool sorts() const { return !by || by->find('*') != std::string_view::npos; }
+  bool sorts() const { return !by || by->contains('*'); }
 
   rank_range window(uint64_t size) const {
     auto first = std::min(static_cast<uint64_t>(std::max<int64_t>(offset, 0)), size);
@@ -86,8 +86,7 @@ std::vector<sorted_element> read_elements(collection from, rank_range ranks, boo
     return true;
   };
   if (from.type() == value_type::zset)
-    sorted_set{std::move(from)}.visit(
-        ranks, [&add](auto member, double /*score*/) { add(member); }, backwards);
+    sorted_set{std::move(from)}.visit(ranks, [&add](auto member, double /*score*/) { add(member); }, backwards);
   else
     from.elements().visit(
         ranks.first, ranks.end, [&](auto key, auto value) { return add(key.empty() ? value : member_of(key)); },

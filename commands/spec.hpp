@@ -222,7 +222,7 @@ struct command_spec {
     auto count = static_cast<int64_t>(argument_count);
     return arity >= 0 ? count == arity : count >= -arity;
   }
-  bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
+  bool is_subcommand() const { return name.contains('|'); }
   bool takes_keys() const { return keys.runs[0].first > 0 && keys.runs[0].use != key_use::not_key; }
   bool takes_one_key() const {
     return keys.end() == keys.begin() + 1 && keys.runs[0].last == 0 && !has(flag::movablekeys);

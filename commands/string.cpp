@@ -15,9 +15,9 @@ reply value_or_nil(const entry* x) { return x != nullptr ? reply::bulk(x->value)
 reply length_of(const entry* x) { return reply::count(string_size(x)); }
 unexpected too_long() { return fail("ERR string exceeds maximum allowed size (proto-max-bulk-len)"); }
 
-result<reply> get(const arguments& args, keyspace& keys) { return keys.find_string(args[1]).map(value_or_nil); }
+result<reply> get(const arguments& args, keyspace& keys) { return keys.find_string(args[1]).transform(value_or_nil); }
 result<reply> string_length(const arguments& args, keyspace& keys) {
-  return keys.find_as(args[1], value_type::string).map(length_of);
+  return keys.find_as(args[1], value_type::string).transform(length_of);
 }
 
 void set_string(keyspace& keys, const std::string& key, entry x, std::string_view event = "set") {
@@ -386,7 +386,7 @@ result<reply> run_put(const std::string& key, const put_options& options, keyspa
   auto answer = reply::ok();
   if (!options.conditional_option().empty()) { // Otherwise nothing has to be read.
     if (options.returns_old) {
-      CREMA_TRY(answer, keys.find_string(key).map(value_or_nil));
+      CREMA_TRY(answer, keys.find_string(key).transform(value_or_nil));
     }
     CREMA_TRY(auto is_met, meets_condition(key, options, keys));
     if (!is_met)

@@ -87,7 +87,7 @@ result<reply> refuse_subcommand(const arguments& args, keyspace& /*keys*/) {
 result<reply> list_subcommands(const arguments& args, keyspace& /*keys*/) {
   auto lines = reply::array({});
   for (const auto& x : data_commands().rows())
-    if (x.name.rfind(to_lower(args[0]) + '|', 0) == 0)
+    if (x.name.starts_with(to_lower(args[0]) + '|'))
       lines.items.push_back(reply::status(x.help_line()));
   return lines;
 }

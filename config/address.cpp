@@ -37,7 +37,7 @@ host_and_port split(const std::string& text, bool port_required) {
 } // namespace
 
 std::string to_string(const address& where) {
-  auto is_socket = where.port == 0 && where.host.rfind('/', 0) == 0;
+  auto is_socket = where.port == 0 && where.host.starts_with('/');
   return is_socket ? where.host : address_text(where.host, where.port);
 }
 

@@ -21,7 +21,7 @@ std::vector<fs::path> groups_of(const std::string& root, const std::string& cont
     if (controllers == 0 || group == 0)
       continue;
     auto which = line.substr(controllers, group - controllers - 1);
-    if (!which.empty() && ("," + which + ",").find("," + controller + ",") == std::string::npos)
+    if (!which.empty() && !("," + which + ",").contains("," + controller + ","))
       continue;
     folders.push_back(fs::path{root + "/sys/fs/cgroup"} / (which.empty() ? "" : controller));
     for (const auto& name : fs::path{line.substr(group)}.relative_path().lexically_normal())

@@ -23,7 +23,7 @@ constexpr const char* sections_of_files =
 bool is_agreed_on(const std::string& field) {
   static const std::set<std::string> fields{"cluster",   "partitions", "nodes", "buckets", "name", "host",
                                             "peer_port", "resp_port",  "zone",  "weight",  "group"};
-  return fields.count(field) > 0;
+  return fields.contains(field);
 }
 
 /// {"name": "n1", "weight": 1}
@@ -42,14 +42,13 @@ std::string list_of_lines(const std::vector<ordered_json>& objects) {
 
 /// A name may hold anything, as the one who told it wishes.
 std::string comment(std::string text) {
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }, '?');
+  std::replace_if(text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }, '?');
   return "// " + text + "\n";
 }
 
 /// All loopback addresses are one machine.
 std::string machine_of(const std::string& host) {
-  return host.rfind("127.", 0) == 0 || host == "::1" || host == "localhost" ? "" : host;
+  return host.starts_with("127.") || host == "::1" || host == "localhost" ? "" : host;
 }
 
 /// By machine: the ports that are taken.

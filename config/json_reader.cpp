@@ -92,7 +92,7 @@ public:
     std::string_view why = ex.what();
     if (auto tag = why.find("] "); tag != std::string_view::npos)
       why.remove_prefix(tag + 2);
-    if (auto place = why.find(": "); place != std::string_view::npos && why.substr(0, 11) == "parse error")
+    if (auto place = why.find(": "); place != std::string_view::npos && why.starts_with("parse error"))
       why.remove_prefix(place + 2);
     auto at = position > 0 ? position - 1 : 0;
     problems_.push_back({"", line_and_column(text_, at) + ": " + printable_ascii(why) + hint(at), allowed_});
@@ -188,8 +188,6 @@ std::optional<json> read(std::string_view text, bool comments, std::vector<probl
   return builder.take();
 }
 
-bool begins_with(std::string_view text, std::string_view with) { return text.substr(0, with.size()) == with; }
-
 bool is_plain_word(const std::string& name) {
   return !name.empty() && name.size() <= quoted_bytes_max && all_of(name, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
@@ -203,12 +201,12 @@ std::optional<json> read_json(std::string_view text, std::vector<problem>& probl
 }
 
 std::optional<json> read_json_file(std::string_view text, std::vector<problem>& problems) {
-  if (begins_with(text, "\xff\xfe") || begins_with(text, "\xfe\xff")) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
     problems.push_back({"", "is UTF-16 text", "JSON text in UTF-8: save it again in that encoding"});
     return std::nullopt;
   }
   constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (begins_with(text, byte_order_mark))
+  if (text.starts_with(byte_order_mark))
     text.remove_prefix(byte_order_mark.size());
   return read(text, true, problems);
 }

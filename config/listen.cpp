@@ -43,10 +43,10 @@ void add_bindable(const std::string& host, std::vector<std::string>& result) {
 
 bool is_number(const std::string& host) {
   in_addr address{};
-  return host.find(':') != std::string::npos || ::inet_pton(AF_INET, host.c_str(), &address) == 1;
+  return host.contains(':') || ::inet_pton(AF_INET, host.c_str(), &address) == 1;
 }
 
-bool is_loopback(const std::string& address) { return address == "::1" || address.rfind("127.", 0) == 0; }
+bool is_loopback(const std::string& address) { return address == "::1" || address.starts_with("127."); }
 
 } // namespace
 

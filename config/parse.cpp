@@ -30,7 +30,7 @@ std::string check_path(const std::string& path) {
     return "is empty";
   if (path.size() > 4096)
     return "is too long";
-  if (path.find('\0') != std::string::npos)
+  if (path.contains('\0'))
     return "has a NUL character";
   return {};
 }

@@ -62,7 +62,7 @@ result<peer_secret::keys> peer_secret::parse(std::string_view text) {
 }
 
 std::vector<size_t> peer_secret::offered() const {
-  auto has_first = [this](const std::string& key) { return key.find(keys_.secrets.front()) != std::string::npos; };
+  auto has_first = [this](const std::string& key) { return key.contains(keys_.secrets.front()); };
   auto found = std::find_if(keys_.former.begin(), keys_.former.end(), has_first);
   if (found == keys_.former.end())
     return {0};

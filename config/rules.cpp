@@ -17,7 +17,7 @@ namespace crema::config {
 namespace {
 
 bool is_one_of(char c, const char* more) {
-  return std::isalnum(static_cast<unsigned char>(c)) != 0 || std::string_view{more}.find(c) != std::string_view::npos;
+  return std::isalnum(static_cast<unsigned char>(c)) != 0 || std::string_view{more}.contains(c);
 }
 
 std::string node_path(size_t index) { return "nodes[" + std::to_string(index) + "]"; }
@@ -33,7 +33,7 @@ std::string canonical(const std::string& host) {
 /// Nodes with the same result run on the same machine. The converse need not hold: one machine may have many addresses.
 std::string machine(const node_config& node) {
   auto host = canonical(node.host);
-  bool loopback = host == "::1" || host.rfind("127.", 0) == 0;
+  bool loopback = host == "::1" || host.starts_with("127.");
   return loopback || is_wildcard(host) ? "127.0.0.1" : host;
 }
 
@@ -204,7 +204,7 @@ std::string check_host(const std::string& host) {
     return "is empty";
   if (host.size() > 253)
     return "is too long";
-  if (host.find(' ') != std::string::npos)
+  if (host.contains(' '))
     return "has a space";
   if (!all_of(host, [](char c) { return is_one_of(c, ".:_%-"); }))
     return "has a character that is not allowed";

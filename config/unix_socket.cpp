@@ -41,7 +41,7 @@ int open_unix_socket(const std::string& path, Use use) {
 result<void> check_socket_path(const std::string& path) {
   if (path.size() > socket_path_bytes_max)
     return cannot_listen_at(path, fmt::format("the path is longer than {} bytes", socket_path_bytes_max));
-  struct stat file {};
+  struct stat file{};
   if (::lstat(path.c_str(), &file) != 0)
     return errno == ENOENT ? result<void>{} : cannot_listen_at(path, std::strerror(errno));
   if (!S_ISSOCK(file.st_mode))

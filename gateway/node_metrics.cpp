@@ -46,7 +46,7 @@ bool is_gauge(std::string_view name) {
                                          "vnodes",
                                          "vnodes_incomplete",
                                          "waiting"};
-  auto begins_with = [name](std::string_view text) { return name.substr(0, text.size()) == text; };
+  auto begins_with = [name](std::string_view text) { return name.starts_with(text); };
   return begins_with("hint_") || begins_with("change_") || begins_with("disk_") || begins_with("tombstone_") ||
          std::find(std::begin(gauges), std::end(gauges), name) != std::end(gauges);
 }

@@ -85,7 +85,7 @@ std::optional<std::string> unseal(std::string_view prefix, std::string_view text
     return refuse("it is empty");
   if (text.size() > size_max)
     return refuse("longer than " + std::to_string(size_max) + " bytes");
-  if (text.substr(0, prefix.size()) != prefix)
+  if (!text.starts_with(prefix))
     return refuse("does not start with " + std::string{prefix});
   auto bytes = from_base64url(text.substr(prefix.size()));
   if (!bytes)

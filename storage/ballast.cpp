@@ -17,7 +17,7 @@ std::string ballast_path(const std::string& database) { return database + "/BALL
 } // namespace
 
 uint64_t ballast_bytes(const std::string& database) {
-  struct stat found {};
+  struct stat found{};
   return ::stat(ballast_path(database).c_str(), &found) == 0 ? static_cast<uint64_t>(found.st_blocks) * S_BLKSIZE : 0;
 }
 

@@ -25,7 +25,7 @@ public:
     auto hash = object_cache::hash(key_);
     auto* entry = cache_.find(key_, hash);
     if (entry == nullptr) {
-      if (fresh_.count(hash) > 0)
+      if (fresh_.contains(hash))
         note(operand, false);
       else if (!protocol::is_patch(operand) && counter_.add(hash, blind_max)) // A page bounds its patches itself.
         wanted_.push_back({vnode, std::string{key}});
@@ -98,7 +98,7 @@ public:
     auto rows = place_of_pages(vnode);
     keys_.write(key_, rows, protocol::convergent::row_store::ids_row);
     auto ids = below_.get(rows, protocol::convergent::row_store::ids_row);
-    if (ids.object || !ids.what.ok() || updated.count(key_) > 0) // Most vnodes have no rows, and need no range deleted.
+    if (ids.object || !ids.what.ok() || updated.contains(key_)) // Most vnodes have no rows, and need no range deleted.
       drop_objects(rows);
   }
   void drop_objects(vnode_id vnode) override {
@@ -176,7 +176,7 @@ private:
     auto* entry = cache_.find(key_, hash);
     if (entry != nullptr)
       entry->pending = true;
-    else if (fresh_.count(hash) == 0)
+    else if (!fresh_.contains(hash))
       return;
     note(object, true);
   }

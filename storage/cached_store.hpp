@@ -64,7 +64,7 @@ public:
   store::read_result latest(vnode_id vnode, std::string_view key);
   std::optional<store::read_result> try_latest(vnode_id vnode, std::string_view key);
   /// True if a key of this name held a large convergent object when it was last read.
-  bool is_large(std::string_view key) const { return !large_.empty() && large_.count(object_cache::hash(key)) > 0; }
+  bool is_large(std::string_view key) const { return !large_.empty() && large_.contains(object_cache::hash(key)); }
 
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }

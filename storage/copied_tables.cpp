@@ -24,7 +24,7 @@ uint64_t bytes_in_front(const rocksdb::Options& options, const std::string& path
     return all;
   rocksdb::Status fault;
   read_watch watch{fault};
-  std::unique_ptr<rocksdb::Iterator> { reader.NewIterator({}) } -> Seek(*key);
+  std::unique_ptr<rocksdb::Iterator>{reader.NewIterator({})}->Seek(*key);
   return watch.lowest_offset() < all ? watch.lowest_offset() : 0;
 }
 
@@ -68,7 +68,7 @@ result<void> copied_tables::free_before(const std::string& next) {
     if (code && code != std::errc::no_such_file_or_directory)
       return fail(x.path + ": cannot be freed: " + code.message());
   }
-  erase_if(tables_, is_passed);
+  std::erase_if(tables_, is_passed);
   return {};
 }
 

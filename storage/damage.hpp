@@ -27,15 +27,13 @@ inline std::string damage_error(std::string_view path, std::string_view what) {
 }
 
 /// True if this error of opening or using a store means damage. Callers may have put text around the error.
-inline bool is_damage(std::string_view error) { return error.find(damage_words) != std::string_view::npos; }
+inline bool is_damage(std::string_view error) { return error.contains(damage_words); }
 
 /// True if the error has the system's words for a bad sector or a damaged file system. A volume that times out gives
 /// the same ones, so they are a verdict only if they come again.
 inline bool is_media_error(std::string_view error) {
   auto codes = {EIO, EBADMSG, EUCLEAN}; // ext4 and XFS report their own checksums with the last two.
-  return any_of(codes, [error](int code) {
-    return error.find(": " + std::generic_category().message(code)) != std::string_view::npos;
-  });
+  return any_of(codes, [error](int code) { return error.contains(": " + std::generic_category().message(code)); });
 }
 
 /// For a node that repairs itself, where the advice would mislead.

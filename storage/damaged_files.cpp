@@ -101,7 +101,7 @@ result<void> swap_in_copy(const std::string& directory) {
 
 } // namespace
 
-bool is_set_aside_folder(const std::string& name) { return name == "damaged" || name.rfind("damaged.", 0) == 0; }
+bool is_set_aside_folder(const std::string& name) { return name == "damaged" || name.starts_with("damaged."); }
 
 result<damaged_files> measure_damaged_files(const std::string& directory) {
   return with_file_errors([&]() -> result<damaged_files> {
@@ -170,7 +170,7 @@ result<read_files> read_database_files(const std::string& directory) {
 
 void read_again(read_files& files) {
   auto& all = files.unreadable;
-  erase_if(all, can_be_read);
+  std::erase_if(all, can_be_read);
 }
 
 result<void> forget_damage(const std::string& directory) {
@@ -181,7 +181,7 @@ result<size_t> replace_with_sound_copy(const std::string& directory, const std::
                                        const copy_terms& terms) {
   return with_file_errors([&]() -> result<size_t> {
     if (fs::exists(directory + finished_copy))
-      return swap_in_copy(directory).map([] { return size_t{0}; });
+      return swap_in_copy(directory).transform([] { return size_t{0}; });
     CREMA_CHECK(vacate_damaged_folder(directory));
     auto copy = copy_sound_data(directory + "/db", directory + unfinished_copy, terms);
     if (!copy) {
@@ -194,7 +194,7 @@ result<size_t> replace_with_sound_copy(const std::string& directory, const std::
     fs::rename(directory + unfinished_copy, directory + finished_copy);
     CREMA_CHECK(to_result(sync_directory(directory)));
     CREMA_CHECK(change_identity(directory, [is_whole](identity_record& x) { x.clean = is_whole; }));
-    return swap_in_copy(directory).map([&copy] { return copy->damaged_vnodes; });
+    return swap_in_copy(directory).transform([&copy] { return copy->damaged_vnodes; });
   });
 }
 

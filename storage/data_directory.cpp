@@ -36,7 +36,7 @@ std::string damaged_path(const std::string& path) { return path + "/damaged"; }
 /// True for the entries that stay in place when the data is set aside.
 bool outlives_data(const std::string& name) {
   return name == "LOCK" || name == "lost+found" || is_set_aside_folder(name) ||
-         name.rfind(node_history::file_name, 0) == 0 || name.rfind(events_file_name, 0) == 0;
+         name.starts_with(node_history::file_name) || name.starts_with(events_file_name);
 }
 
 /// True for the entries that belong to the data, apart from identity.json.

@@ -55,7 +55,7 @@ file_content read_file(const std::string& path) {
 namespace {
 
 std::string birth_of(int directory, const char* path, int flags) {
-  struct statx found {};
+  struct statx found{};
   if (::statx(directory, path, flags, STATX_BTIME, &found) != 0 || (found.stx_mask & STATX_BTIME) == 0)
     return {};
   return std::to_string(found.stx_btime.tv_sec) + "." + std::to_string(found.stx_btime.tv_nsec);

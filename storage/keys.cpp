@@ -110,7 +110,7 @@ std::optional<due_entry_id> parse_due_entry_key(std::string_view bytes) {
 }
 
 std::optional<vnode_id> parse_vnode_key(std::string_view prefix, std::string_view bytes) {
-  if (bytes.substr(0, prefix.size()) != prefix)
+  if (!bytes.starts_with(prefix))
     return std::nullopt;
   byte_reader in{bytes.substr(prefix.size())};
   auto vnode = read_vnode(in);

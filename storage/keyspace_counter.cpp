@@ -88,7 +88,7 @@ void keyspace_counter::sample(std::set<bucket_id> buckets,
     return answer({});
   thread_.add([this, wanted = std::move(buckets), tell = std::move(answer)] {
     std::vector<protocol::vnode_size> sizes;
-    for (const auto& x : count([&wanted](bucket_id id) { return wanted.count(id) > 0; }))
+    for (const auto& x : count([&wanted](bucket_id id) { return wanted.contains(id); }))
       sizes.insert(sizes.end(), x.vnodes.begin(), x.vnodes.end());
     tell(std::move(sizes));
   });
@@ -96,11 +96,11 @@ void keyspace_counter::sample(std::set<bucket_id> buckets,
 
 std::vector<keyspace_counter::bucket_sample> keyspace_counter::count(const std::function<bool(bucket_id)>& is_wanted) {
   auto begun = clock::now();
-  erase_if(samples_, [&](const auto& x) { return begun >= x.second.good_until; });
+  std::erase_if(samples_, [&](const auto& x) { return begun >= x.second.good_until; });
   auto buckets = places_to_count(*store_);
   std::vector<bucket_id> outdated;
   for (const auto& [bucket, places] : buckets)
-    if (is_wanted(bucket) && samples_.count(bucket) == 0)
+    if (is_wanted(bucket) && !samples_.contains(bucket))
       outdated.push_back(bucket);
   auto until = begun;
   auto share = time_max_ / std::max(1, static_cast<int>(outdated.size()));

@@ -123,7 +123,7 @@ rocksdb::Status read_manifest(const std::string& database, manifest& out) {
   std::string name;
   if (auto s = rocksdb::ReadFileToString(rocksdb::Env::Default(), database + "/CURRENT", &name); !s.ok())
     return s;
-  if (name.rfind(prefix, 0) != 0 || name.find_first_not_of("0123456789", prefix.size()) != name.size() - 1 ||
+  if (!name.starts_with(prefix) || name.find_first_not_of("0123456789", prefix.size()) != name.size() - 1 ||
       name.back() != '\n')
     return rocksdb::Status::Corruption(database + "/CURRENT", "names no MANIFEST");
   auto path = database + "/" + name.substr(0, name.size() - 1);

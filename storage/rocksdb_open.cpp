@@ -37,8 +37,7 @@ std::string to_text(const rocksdb::Status& s) {
 bool is_used_by_another(const std::string& path, const rocksdb::Status& s) {
   auto words = s.ToString();
   words.resize(std::min(words.find(path), words.size()));
-  return s.IsIOError() && (words.find("While lock file") != std::string::npos ||
-                           words.find("lock hold by current process") != std::string::npos);
+  return s.IsIOError() && (words.contains("While lock file") || words.contains("lock hold by current process"));
 }
 
 status cannot_open(const std::string& path, const std::string& why) {
@@ -62,7 +61,7 @@ status explain(const std::string& path, const rocksdb::Status& s) {
     at += failed_stat.size();
     return explain_stat(path, path + text.substr(at, text.find(':', at) - at), text);
   }
-  if (s.IsCorruption() && text.find("VersionEdit: ") != std::string::npos) // The record's checksum was right.
+  if (s.IsCorruption() && text.contains("VersionEdit: ")) // The record's checksum was right.
     return cannot_open(path, "its MANIFEST is intact, but was written by a newer RocksDB than " +
                                  rocksdb::GetRocksVersionAsString() +
                                  ". The data was left as it is. Start it on the system that wrote it, or move the data "

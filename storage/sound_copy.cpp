@@ -212,7 +212,7 @@ private:
     namespace convergent = protocol::convergent;
     auto name = key.substr(prefix.size());
     auto is_small_convergent = convergent::has_form(value, convergent::form::object) && convergent::examine(value) &&
-                               record->losses.remnants.count(std::string{name}) == 0;
+                               !record->losses.remnants.contains(std::string{name});
     auto is_kept = !has_pages  ? protocol::decode_lww(value) || protocol::view_siblings(value) || is_small_convergent
                    : is_strong ? protocol::decode_page(value).has_value()
                                : name == convergent::row_store::ids_row;

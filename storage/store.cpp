@@ -61,8 +61,7 @@ store::scan_with_gaps(vnode_id vnode, std::string_view after, scan_options /*how
 std::optional<status> store::scan_span(vnode_id vnode, const key_span& keys, bool /*may_wait*/,
                                        const span_visitor& visit) const {
   std::optional<status> scanned;
-  visit_span(
-      keys, [&](const span_visitor& offer) { scanned = scan_with_gaps(vnode, {}, {}, offer); }, visit);
+  visit_span(keys, [&](const span_visitor& offer) { scanned = scan_with_gaps(vnode, {}, {}, offer); }, visit);
   return scanned;
 }
 

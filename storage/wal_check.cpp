@@ -43,7 +43,7 @@ rocksdb::Status check_logs(const std::string& database, uint64_t synced, uint64_
   if (auto s = list_logs(database, tables.first_log, logs); !s.ok())
     return s;
   auto causes = "a write-ahead log (*.log) is missing or damaged, or " + tables.path + " has lost records";
-  if ((tables.needs_first_log && logs.count(tables.first_log) == 0) ||
+  if ((tables.needs_first_log && !logs.contains(tables.first_log)) ||
       (!logs.empty() && logs.begin()->first >= tables.next_file))
     return rocksdb::Status::Corruption("no log continues the table files", causes);
   first = tables.before_logs + 1;

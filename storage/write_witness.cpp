@@ -39,7 +39,7 @@ std::string witness_path(uint64_t id) { return fmt::format("{}/{}{:016x}", witne
 
 std::shared_ptr<write_witness> write_witness::open(const std::string& path, bool is_new) {
   descriptor file{::open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | (is_new ? O_CREAT | O_EXCL : 0), 0600)};
-  struct stat facts {};
+  struct stat facts{};
   // Without allocated space, a write to the mapping could end the process.
   if (!file.valid() || (is_new && ::fallocate(file.get(), 0, 0, sizeof(content)) != 0) ||
       ::fstat(file.get(), &facts) != 0 || facts.st_uid != ::geteuid() || facts.st_size != sizeof(content))
@@ -55,7 +55,7 @@ void write_witness::remove_orphans() const {
   std::error_code code;
   for (fs::directory_iterator entry{witness_folder, code}; !code && entry != fs::directory_iterator{};
        entry.increment(code)) {
-    auto other = entry->path().filename().string().rfind(witness_prefix, 0) == 0 ? open(entry->path(), false) : nullptr;
+    auto other = entry->path().filename().string().starts_with(witness_prefix) ? open(entry->path(), false) : nullptr;
     if (!other || other->content_->host != content_->host)
       continue;
     const auto& text = other->content_->data_directory;

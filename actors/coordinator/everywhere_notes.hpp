@@ -82,7 +82,7 @@ private:
           sharing.insert(row.begin(), row.end());
     others_.clear();
     for (const auto& m : ring.members)
-      (sharing.count(m.id) > 0 ? partners_ : others_).push_back(m.id);
+      (sharing.contains(m.id) ? partners_ : others_).push_back(m.id);
   }
 
   template <class Shards, class Send>

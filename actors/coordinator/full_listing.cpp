@@ -41,7 +41,7 @@ public:
         unread_[node] = "slow";
     ++awaited_;
     for (auto node : up)
-      if (!is_owner(node) && unread_.count(node) == 0)
+      if (!is_owner(node) && !unread_.contains(node))
         ask_for_hints(node);
     on_hints();
   }
@@ -74,7 +74,7 @@ private:
     request.omits_hidden = !is_convergent_;
     ++awaited_;
     for (auto node : owners_)
-      if (unread_.count(node) == 0) {
+      if (!unread_.contains(node)) {
         ++awaited_;
         port_.look(node, request, [self = shared_from_this(), node](const scrub_found* found, const failure& why) {
           found != nullptr ? self->take_page(node, *found) : self->note_refusal(node, why);

@@ -8,9 +8,8 @@ std::vector<node_id> listing_quorum::ordered_owners(const request_peers& nodes, 
                                                     partition_id partition) {
   auto owners = nodes.owners_of(partition, bucket);
   std::stable_partition(owners.begin(), owners.end(), [&](node_id x) { return !nodes[x].is_straggler; });
-  std::stable_partition(owners.begin(), owners.end(), [&](node_id x) {
-    return !nodes.incomplete({bucket.id, partition}, x);
-  });
+  std::stable_partition(owners.begin(), owners.end(),
+                        [&](node_id x) { return !nodes.incomplete({bucket.id, partition}, x); });
   return owners;
 }
 

@@ -25,9 +25,7 @@ void listing_service::look(node_id at, scrub_request what, told then) {
   auto partition = what.partition;
   ask_replica(
       p, partition, std::move(what), env_->config.read_timeout, [then](const scrub_found& found) { then(&found, {}); },
-      [name = env_->name_of(at), then](const caf::error& e) {
-        then(nullptr, {errc_of(e), name + ": " + text_of(e)});
-      });
+      [name = env_->name_of(at), then](const caf::error& e) { then(nullptr, {errc_of(e), name + ": " + text_of(e)}); });
 }
 
 void listing_service::ask_clock(node_id at, vnode_id vnode, std::function<void(result<protocol::dot_clock>)> then) {

@@ -82,7 +82,7 @@ private:
       page_.end = told.items.size() >= 4;
       if (page_.end)
         page_.counts = {number(0), number(1), number(3), number(2)};
-    } else if (is(kind::close) || (is(kind::cut) && (!told.items.empty() || told.text.rfind("NOSNAPSHOT ", 0) == 0))) {
+    } else if (is(kind::close) || (is(kind::cut) && (!told.items.empty() || told.text.starts_with("NOSNAPSHOT ")))) {
       // A primary that knows no listing cuts takes the key count for the id of a snapshot. The page then has no ids.
       for (auto& id : told.items)
         page_.keys.push_back(std::move(id.text));

@@ -238,7 +238,7 @@ private:
       return refusal_;
     const auto& nodes = port_.nodes();
     auto absent = nodes.owners_of(query_.what.partition, bucket_);
-    erase_if(absent, [&nodes](node_id node) { return nodes.reachable(node); });
+    std::erase_if(absent, [&nodes](node_id node) { return nodes.reachable(node); });
     std::sort(absent.begin(), absent.end());
     return fmt::format("needed {} {} to list keys; not reachable: {}", x.needed,
                        x.local                                           ? "owners in this zone"

@@ -108,7 +108,7 @@ public:
 
   /// What owners say of their vnodes, until they say otherwise.
   void set_incomplete(vnode_id vnode, node_id node, bool incomplete);
-  bool incomplete(vnode_id vnode, node_id node) const { return incomplete_.count({vnode, node}) > 0; }
+  bool incomplete(vnode_id vnode, node_id node) const { return incomplete_.contains({vnode, node}); }
 
 private:
   peer& at(node_id node);

@@ -60,7 +60,7 @@ protocol::monotonic now(gossiper_self self) { return self->clock().now().time_si
 std::vector<node_id> reach_told_to(const gossiper_state& st, std::optional<node_id> receiver) {
   auto nodes = st.relays->reaches();
   auto is_left_out = [&](node_id node) { return node != receiver && st.paces->is_slow(node); };
-  erase_if(nodes, is_left_out);
+  std::erase_if(nodes, is_left_out);
   return protocol::to_id_ranges(nodes);
 }
 

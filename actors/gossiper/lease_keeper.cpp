@@ -11,7 +11,7 @@ bool lease_keeper::on_ring(protocol::ring_ptr ring) {
   ring_ = std::move(ring);
   auto before = std::exchange(partners_, protocol::lease_partners_of(*ring_, env_->self));
   for (auto node : before.all)
-    if (partners_.all.count(node) == 0)
+    if (!partners_.all.contains(node))
       listened_to_.erase(node);
   if (ring_->roles.empty())
     return false;
@@ -48,7 +48,7 @@ void lease_keeper::request_leases(const std::set<node_id>& peers) {
 
 void lease_keeper::forget_callers(lease_instant now) {
   for (auto x = callers_.begin(); x != callers_.end();) {
-    auto stays = partners_.all.count(x->first) > 0 || now < x->second.heard + protocol::strong::lease_times::lease_max;
+    auto stays = partners_.all.contains(x->first) || now < x->second.heard + protocol::strong::lease_times::lease_max;
     if (!stays)
       env_->shared.write().leases.set_sync_times(x->first, {});
     x = stays ? std::next(x) : callers_.erase(x);

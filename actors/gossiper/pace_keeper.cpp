@@ -86,12 +86,12 @@ void pace_keeper::tell_verdicts(const std::map<node_id, verdict>& before, monoto
       report.since[node] = value_or(board.slow.since, node, now);
     last = std::exchange(board.slow, report);
   });
-  auto was_slow = [&before](node_id x) { return before.count(x) > 0 && before.at(x).pace >= peer_pace::slow; };
+  auto was_slow = [&before](node_id x) { return before.contains(x) && before.at(x).pace >= peer_pace::slow; };
   for (const auto& [node, cause] : report.members)
-    if (last.members.count(node) == 0 || (verdict_on(node).pace >= peer_pace::slow && !was_slow(node)))
+    if (!last.members.contains(node) || (verdict_on(node).pace >= peer_pace::slow && !was_slow(node)))
       env_->log->warn("{} is slow: {}", env_->name_of(node), cause);
   for (const auto& [node, cause] : last.members)
-    if (report.members.count(node) == 0)
+    if (!report.members.contains(node))
       env_->log->info("{} no longer counts as slow", env_->name_of(node));
   if (last.links.empty() && !report.links.empty())
     env_->log->warn("{}", report.links);
@@ -104,7 +104,7 @@ void pace_keeper::fill(node_id node, heartbeat& h) {
   if (auto rate = backlog_rates_.find(node); rate != backlog_rates_.end())
     h.pace.backlog_rate = rate->second;
   h.leaves_verdict = verdict_on(node).is_left_to_peer;
-  h.wants_padding = probes_.count(node) > 0;
+  h.wants_padding = probes_.contains(node);
   if (auto padding = (h.wants_padding ? probes_ : echoes_).extract(node))
     h.padding.resize(padding.mapped());
 }

@@ -28,7 +28,7 @@ public:
 
   /// True if requests should prefer other nodes. That is cheap to undo, so it does not wait for a verdict.
   bool is_used_last(node_id node) const {
-    return verdict_on(node).pace != protocol::peer_pace::quick || late_.count(node) > 0;
+    return verdict_on(node).pace != protocol::peer_pace::quick || late_.contains(node);
   }
   bool is_slow(node_id node) const { return verdict_on(node).pace >= protocol::peer_pace::slow; }
   /// The peers that count as down although they are heard, with the reason.

@@ -112,7 +112,7 @@ void relay::publish(const publication& x) {
            std::binary_search(x.unsubscribed.begin(), x.unsubscribed.end(), node);
   };
   for (const auto& [node, to] : peers_)
-    if (to.version >= oldest && routes_.routes().count(node) == 0 && !is_spared(node, to))
+    if (to.version >= oldest && !routes_.routes().contains(node) && !is_spared(node, to))
       self_.send(to.handles.gossiper, publication{to.version, x.from, x.channel, x.text, x.sharded});
   for (const auto& [node, via] : routes_.routes())
     if (const auto& by = peers_.at(via); by.version >= oldest)

@@ -30,7 +30,7 @@ public:
   bool bars(const repair_wanted& x) const {
     return x.request == 0 && rules_.separates(x.source, x.stale) && concerns(x.vnode);
   }
-  bool is_applying(vnode_id vnode) const { return applying_.count(vnode) > 0; }
+  bool is_applying(vnode_id vnode) const { return applying_.contains(vnode); }
   bool empty() const { return held_.empty() && applying_.empty(); }
   /// Changes whenever the held writes are applied or discarded.
   uint64_t generation() const { return generation_; }

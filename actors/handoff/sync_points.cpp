@@ -51,7 +51,7 @@ void sync_points::note_report(size_t shard) {
 
 void sync_points::forget_unused() {
   auto now = ctx_.now();
-  erase_if(points_, [&](const auto& i) { return now - i.second.asked > sync_point_kept; });
+  std::erase_if(points_, [&](const auto& i) { return now - i.second.asked > sync_point_kept; });
 }
 
 } // namespace crema

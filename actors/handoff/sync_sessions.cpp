@@ -305,7 +305,7 @@ bool sync_sessions::is_busy(node_id from) const {
 
 /// Null: the vnode has a session, had one since the last round, or is taking the writes that were held back.
 sync_sessions::session_ptr sync_sessions::open_session(vnode_id vnode, node_id from) {
-  if (resting_.count(vnode) > 0 || sessions_.count(vnode) > 0 || ctx_.held->is_applying(vnode))
+  if (resting_.contains(vnode) || sessions_.contains(vnode) || ctx_.held->is_applying(vnode))
     return nullptr;
   auto s = std::make_shared<sync_session>();
   s->vnode = vnode;
@@ -358,7 +358,7 @@ void sync_sessions::probe_stuck() {
 }
 
 void sync_sessions::stop_waiting_for(node_id peer) {
-  auto forget = [peer](auto& due) { erase_if(due, [peer](const auto& t) { return t.from == peer; }); };
+  auto forget = [peer](auto& due) { std::erase_if(due, [peer](const auto& t) { return t.from == peer; }); };
   forget(refills_due_);
   forget(catch_ups_due_);
   auto running = sessions_; // A copy, because a session that ends is erased from sessions_.
@@ -382,9 +382,8 @@ void sync_sessions::tell_refills() {
 
 void sync_sessions::start_sessions() {
   auto moving = [this](bool only_refills) {
-    return static_cast<size_t>(count_if(sessions_, [&](const auto& x) {
-      return !x.second->stuck && (!only_refills || refilling_.count(x.first) > 0);
-    }));
+    return static_cast<size_t>(count_if(
+        sessions_, [&](const auto& x) { return !x.second->stuck && (!only_refills || refilling_.contains(x.first)); }));
   };
   size_t factor = 1;
   for (const auto& [vnode, s] : sessions_)

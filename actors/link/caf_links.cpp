@@ -128,7 +128,7 @@ void caf_links::follow(const caf::actor& root, const protocol::ring& ring) {
     l = links_.erase(l);
   }
   for (auto m : ring.members) {
-    if (*stopping_ || m.id == env_->self || links_.count(m.id) > 0)
+    if (*stopping_ || m.id == env_->self || links_.contains(m.id))
       continue;
     if (auto moved = moved_.find(m.id); moved != moved_.end()) {
       m.host = moved->second.host;

@@ -62,7 +62,7 @@ result<caf::message> kept_messages::on_piece(caf::actor_system& system, const me
 }
 
 void kept_messages::forget_unused(lease_instant now) {
-  erase_if(transfers_, [now](const auto& x) { return now > x.second.used + protocol::pieces_unused_max; });
+  std::erase_if(transfers_, [now](const auto& x) { return now > x.second.used + protocol::pieces_unused_max; });
 }
 
 } // namespace crema

@@ -30,7 +30,7 @@ void pending_peers::recognise(const caf::node_id& id) { recognise(bytes_of(id));
 
 bool pending_peers::knows(const std::string& id) const {
   std::lock_guard lock{mutex_};
-  return known_.count(id) > 0;
+  return known_.contains(id);
 }
 
 void pending_peers::heard(int socket, time_point now) {

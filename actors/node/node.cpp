@@ -171,7 +171,7 @@ void keep_ring(node_self self, protocol::ring_ptr ring) {
   for (const auto& m : st.ring->members)
     if (m.id != st.env->self)
       peer_of(self, m.id);
-  erase_if(st.peers, [&](const auto& p) { return st.ring->find(p.first) == nullptr && !p.second.linked; });
+  std::erase_if(st.peers, [&](const auto& p) { return st.ring->find(p.first) == nullptr && !p.second.linked; });
   st.zones.on_ring(*st.ring, now(self));
   st.preferred_masters = protocol::preferred_masters(*st.ring);
 }

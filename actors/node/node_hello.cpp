@@ -19,7 +19,7 @@ std::string refusal(const node_state& st, const hello& x) {
                        mine.cluster);
   if (x.node == st.env->name && x.incarnation != st.env->incarnation)
     return fmt::format("two nodes are called {}: every node needs a name of its own", x.node);
-  if (x.fingerprint != st.env->fingerprint && st.env->known_as.count(x.fingerprint) == 0)
+  if (x.fingerprint != st.env->fingerprint && !st.env->known_as.contains(x.fingerprint))
     return fmt::format(
         "{} and {} were started with different configurations (nodes, zones, weights, partitions, buckets), and so "
         "they began clusters of their own that are both called \"{}\": to let one in, give it an empty data_dir and "

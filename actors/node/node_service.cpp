@@ -49,7 +49,7 @@ void tell_who_is_up(node_state& st) {
 } // namespace
 
 std::string with_rejections(const node_state& st, std::string text) {
-  auto is_up = [&st](node_id x) { return st.facts.up.count(x) > 0; };
+  auto is_up = [&st](node_id x) { return st.facts.up.contains(x); };
   return protocol::with_rejections(std::move(text), *st.ring, is_up, st.env->shared->condition.get().rejecting);
 }
 

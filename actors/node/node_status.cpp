@@ -75,7 +75,7 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   for (const auto& b : st.ring->buckets) {
     if (!b.has_primaries())
       continue;
-    auto found = protocol::condition_of(*st.ring, b, [&able](node_id x) { return able.count(x) > 0; });
+    auto found = protocol::condition_of(*st.ring, b, [&able](node_id x) { return able.contains(x); });
     without_quorum += found.without_quorum.size();
     read_only += found.read_only.size();
     std::string lagging;
@@ -83,8 +83,7 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
     auto cure = with_rejections(st, protocol::cure_of_bucket(*st.ring, b, st.facts));
     for (const auto& [node, count] : found.lagging)
-      if (auto obstacle = obstacle_of(st, node);
-          is_up(node) && !obstacle.empty() && cure.find(obstacle) == std::string::npos)
+      if (auto obstacle = obstacle_of(st, node); is_up(node) && !obstacle.empty() && !cure.contains(obstacle))
         cure += (cure.empty() ? "" : "; ") + obstacle;
     if (cure.empty() && !st.env->time_is_confirmed())
       cure = "most members' clocks to agree, before keys with an expiry are served: set the clocks (NTP), or start the "
@@ -114,7 +113,7 @@ nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
     entry["primaries"] = primaries;
   if (primaries.size() == 1)
     entry["primary"] = primaries.begin()->first;
-  if (st.condition.unserved.count(b.id) > 0)
+  if (st.condition.unserved.contains(b.id))
     entry["unserved"] = true;
   if (b.in_one_partition)
     entry["partition"] = b.partition_of({}, ring.partitions());
@@ -411,15 +410,15 @@ std::string cure_of_stall(const node_state& st) {
   std::vector<std::string> down, cures;
   for (auto node : protocol::members_stalling_jobs(ring, {st.env->shared->condition.get().progress, {}}, hindered)) {
     const auto& name = ring.find(node)->name;
-    if (hindered.damaged.count(node) > 0)
+    if (hindered.damaged.contains(node))
       cures.push_back(protocol::cure_of_damage({name}));
     else if (!is_up(node))
       down.push_back(name);
     else if (auto fault = st.facts.fault_of(node); !fault.empty())
       cures.push_back(fmt::format("{} to recover or to be replaced ({})", name, fault));
     else
-      cures.push_back(hindered.without_room.count(node) > 0 ? "free space on the disk of " + name
-                                                            : obstacle_of(st, node));
+      cures.push_back(hindered.without_room.contains(node) ? "free space on the disk of " + name
+                                                           : obstacle_of(st, node));
   }
   if (!down.empty())
     cures.insert(cures.begin(), protocol::start_or_remove(ring, down));

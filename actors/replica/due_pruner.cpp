@@ -57,12 +57,12 @@ size_t due_pruner::examine(held_vnode& at, timestamp due, std::string_view key) 
     return 0;
   }
   auto needed = stored.object ? at.node.due_times(*stored.object) : std::set<timestamp>{};
-  if (needed.count(due) > 0) {
+  if (needed.contains(due)) {
     at.pruning.on_kept();
   } else {
     commit_.batch().remove_due(id, due, key);
     ++pruned_;
-    if (needed.count(0) > 0) // An entry for no particular time may have been postponed to this one.
+    if (needed.contains(0)) // An entry for no particular time may have been postponed to this one.
       commit_.batch().add_due(id, 0, key);
   }
   return key.size() + (stored.object ? stored.object->size() : 0);

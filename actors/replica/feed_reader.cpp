@@ -78,7 +78,7 @@ result<std::string> feed_reader::make_page(vnode_id id, std::string_view query, 
     return fail(errc::invalid_context, "the cursor does not decode");
   CREMA_CHECK(commit_.write_first(answer));
   stored_vnode source{*at, commit_, env_->wall_ms(), vnodes_.ring().uses_periods()};
-  return protocol::read_leaderless_page(source, *wanted).map([](const auto& page) { return page.encode(); });
+  return protocol::read_leaderless_page(source, *wanted).transform([](const auto& page) { return page.encode(); });
 }
 
 void feed_reader::age_logs() {

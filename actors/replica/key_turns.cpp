@@ -54,7 +54,7 @@ bool key_turns::is_full(bucket_id bucket) const {
 bool key_turns::holds(vnode_id id) const {
   auto at = lines_.find(id.bucket);
   return at != lines_.end() &&
-         ((at->second.thread && at->second.jobs.front().second.vnode == id) || writes_.count(id) > 0);
+         ((at->second.thread && at->second.jobs.front().second.vnode == id) || writes_.contains(id));
 }
 
 void key_turns::go_on(const answer_fn& answer) {

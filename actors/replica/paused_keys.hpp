@@ -27,7 +27,7 @@ public:
     until_ = std::min(std::max(until_, now + wanted), began_ + longest);
   }
   bool holds_up(const replica_op& op) const {
-    return !keys_.empty() && op.gives() && keys_.count({op.bucket, op.key}) > 0;
+    return !keys_.empty() && op.gives() && keys_.contains({op.bucket, op.key});
   }
   /// When end() is to be called.
   std::optional<lease_instant> due() const { return keys_.empty() ? std::nullopt : std::optional{until_}; }

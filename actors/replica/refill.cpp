@@ -80,20 +80,20 @@ std::optional<std::string> joined_key(const std::string& key, const held_vnode& 
                                       const held_vnode& copy, const std::string& copied,
                                       const protocol::refill_outcome& outcome) {
   using protocol::convergent::with_slots_of;
-  if (outcome.joined.count(key) > 0) { // The join leaves a slot as it is if both sides have the same.
+  if (outcome.joined.contains(key)) { // The join leaves a slot as it is if both sides have the same.
     auto remnant = copy.remnants.find(key);
     auto a = remnant != copy.remnants.end() ? with_slots_of(copied, own, remnant->second.slots) : copied;
     auto b = with_slots_of(own, copied, at.remnants.at(key).slots);
     return a && b ? copy.node.joined(*a, *b, at.node.clock()) : std::nullopt;
   }
   // A value in doubt may be older than the clock of its vnode, so that clock must not replace anything.
-  if (at.remnants.count(key) == 0 && copy.remnants.count(key) == 0 && !planted(bug::lost_key_counts_as_deleted)) {
+  if (!at.remnants.contains(key) && !copy.remnants.contains(key) && !planted(bug::lost_key_counts_as_deleted)) {
     if (at.has_lost(key) && (copy.has_lost(key) || !copy.node.clock().covers(at.trimmed)))
       return protocol::join_encoded(own, copied);
     if (at.has_lost(key) || copy.has_lost(key))
       return at.has_lost(key) ? copy.node.joined(copied, own, {}) : at.node.joined(own, copied, {});
   }
-  if (at.has_lost(key) && outcome.kept.count(key) == 0 && !planted(bug::lost_key_counts_as_deleted))
+  if (at.has_lost(key) && !outcome.kept.contains(key) && !planted(bug::lost_key_counts_as_deleted))
     return copy.has_lost(key) ? "" : copied;
   return copy.has_lost(key) ? own : copy.node.joined(copied, own, at.node.clock());
 }
@@ -281,7 +281,7 @@ result<void> refill::forget_lost_writes(held_vnode& at, held_vnode& copy, const 
   CREMA_TRY(auto has_forgotten, vnodes_.forget_lost_writes(at, kept, remaining));
   if (has_forgotten) {
     for (const auto& [key, remnant] : at.remnants)
-      if (remaining.count(key) == 0) // It has items of the forgotten writes.
+      if (!remaining.contains(key)) // It has items of the forgotten writes.
         commit_.batch().erase(at.node.id(), key);
     at.set_owner_state(vnode_state::catching_up);
     at.after_crash = false;

@@ -286,7 +286,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       },
       [self](fill_page& x) {
         return reply_to<page_applied>(self, x, [](shard& work, const fill_page& page, const answer_fn& answer) {
-          return work.refills().apply_fill_page(page, answer).map([] { return page_applied{}; });
+          return work.refills().apply_fill_page(page, answer).transform([] { return page_applied{}; });
         });
       },
       [self](scrub_request& x) {
@@ -298,7 +298,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         if (x.query.empty())
           return feed_reply{x.version, protocol::encode_marks(self->state.work->feed_marks(x))};
         return reply_to<feed_reply>(self, x, [](shard& work, const feed_request& request, const answer_fn& answer) {
-          return work.feed().make_page(request.vnode(), request.query, answer).map([](std::string page) {
+          return work.feed().make_page(request.vnode(), request.query, answer).transform([](std::string page) {
             return feed_reply{message_version_newest, std::move(page)};
           });
         });
@@ -402,9 +402,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
           self->state.jobs.run<needs::writable_store>(adopt);
         });
       },
-      [self](const sizes_request& x) {
-        return sizes_reply{x.version, self->state.work->sizes()};
-      },
+      [self](const sizes_request& x) { return sizes_reply{x.version, self->state.work->sizes()}; },
       [self](stats_request) {
         auto counters = self->state.work->counters();
         counters["refused_late"] = self->state.refused_late;

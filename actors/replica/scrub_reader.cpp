@@ -139,7 +139,7 @@ result<keys_repaired> scrub_reader::repair_keys(const key_repairs& repairs, cons
     if (x.key.empty() || x.key.size() > key_bytes_max || (before != nullptr && x.key <= *before))
       return fail(errc::too_big, "a malformed repair");
     before = &x.key;
-    CREMA_TRY(auto repaired, learned && learned->count(x.key) == 0 ? repair_key(*at, x, answer) : false);
+    CREMA_TRY(auto repaired, learned && !learned->contains(x.key) ? repair_key(*at, x, answer) : false);
     if (!repaired) {
       done.refused.push_back(i);
     } else if (++done.repaired == 1) { // In one batch with it: a crash may come before the last one is written.

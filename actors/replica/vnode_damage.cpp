@@ -102,8 +102,8 @@ result<dot_clock> vnode_table::unexplained_dots(const held_vnode& at, const dot_
   dot_clock sound;
   storage::status read;
   CREMA_CHECK(to_result(commit_.store().scan_log(at.node.id(), dots.ranges(), [&](const dot& d, std::string_view key) {
-    auto is_lost = !key.empty() && at.has_lost(key) && spared.count(key) == 0;
-    auto is_in_doubt = is_lost && at.remnants.count(std::string{key}) == 0; // A remnant may have a part of a write.
+    auto is_lost = !key.empty() && at.has_lost(key) && !spared.contains(key);
+    auto is_in_doubt = is_lost && !at.remnants.contains(std::string{key}); // A remnant may have a part of a write.
     auto stored = is_in_doubt ? commit_.store().get(at.node.id(), key) : storage::store::read_result{};
     if (!is_lost || shows_write(stored.object.value_or(""), d))
       sound.add(d);

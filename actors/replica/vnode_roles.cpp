@@ -82,7 +82,7 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
   }
   for (const auto& [place, clock] : clocks) { // Of a vnode whose record was lost, or never written.
     auto id = vnode_at(place);
-    if (id.partition >= ring_->partitions() || id.partition % count_ != index_ || records.count(id) > 0)
+    if (id.partition >= ring_->partitions() || id.partition % count_ != index_ || records.contains(id))
       continue;
     if (const auto* bucket = ring_->find_bucket(id.bucket); bucket == nullptr)
       drop_for_good(id, clock.highest(self_));
@@ -153,9 +153,9 @@ void vnode_table::take_roles(const partitions_fn& partitions_of) {
       if (ring_->holds(env_->self, id.partition, bucket)) {
         auto is_new = found == vnodes_.end();
         auto& at = is_new ? hold(id, new_record(id), {}) : found->second;
-        if (is_new && dropped_counters_.count(id) > 0) // The store says that it is not here.
+        if (is_new && dropped_counters_.contains(id)) // The store says that it is not here.
           save_record(at);
-        if (is_new && dropped_counters_.count(id) == 0 &&
+        if (is_new && !dropped_counters_.contains(id) &&
             protocol::begins_complete(*ring_, env_->self, directory_, bucket, id.partition)) {
           at.state = vnode_state::complete;
           at.epoch = ring_->since_of(id.partition);

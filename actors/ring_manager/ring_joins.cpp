@@ -88,7 +88,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
       if (auto why = protocol::objection_to_admission(ring, node); !why.empty())
         return refuse(errc::not_owner, why);
     pass_on_join(self, x);
-    auto fresh = st.candidates.by_name.count(x.node) == 0;
+    auto fresh = !st.candidates.by_name.contains(x.node);
     auto& candidate = st.candidates.by_name[x.node];
     candidate = {std::move(node), x.disk_free, st.now(), x.version};
     if (!fresh)

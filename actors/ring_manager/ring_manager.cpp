@@ -137,7 +137,7 @@ void note_hindered_members(ring_manager_state& st) {
     return;
   auto vacates = protocol::vacate_after(st.ring(), st.env->config.vacate_after).count() > 0;
   for (const auto& m : st.ring().members) {
-    if (vacates && m.id != st.env->self && (st.peers.count(m.id) == 0 || st.vacating.watch->is_absent(m.id)))
+    if (vacates && m.id != st.env->self && (!st.peers.contains(m.id) || st.vacating.watch->is_absent(m.id)))
       st.state.may_be_vacated.insert(m.id);
     if (st.env->shared->disks.is_full(m.id))
       st.state.full.insert(m.id);
@@ -152,7 +152,7 @@ void step_if_due(ring_manager_self self) {
   auto step = protocol::next_step(st.ring(), st.state);
   if (!step && st.ring().joint() && st.env->shared->condition.get().needs_tombstone_space &&
       too_old_for_settings(st, first_with_sites, "expulsion needs").empty())
-    step = protocol::plan_expulsion(st.ring(), [&st](node_id x) { return x == st.env->self || st.peers.count(x) > 0; });
+    step = protocol::plan_expulsion(st.ring(), [&st](node_id x) { return x == st.env->self || st.peers.contains(x); });
   if (!step)
     return st.next_step.reset();
   if (st.next_step.waited(st.now()) < turn(st) || st.found_no_majority_just_now())
@@ -333,7 +333,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto m = from_wire(x);
         if (!m)
           return;
-        if (s.peers.count(x.from) == 0)
+        if (!s.peers.contains(x.from))
           return tell_former(self, x);
         if (m->what <= agreement_message::kind::propose && m->number == s.agreed->number() + 1 &&
             s.env->shared->leases.pace_of(x.from).peer < protocol::peer_pace::slow)
@@ -420,9 +420,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       },
       [self](const sizes_request& x) -> caf::result<sizes_reply> {
         auto promise = self->make_response_promise<sizes_reply>();
-        self->state.sizes->measure([promise, x](const protocol::size_report& own) mutable {
-          promise.deliver(sizes_reply{x.version, own});
-        });
+        self->state.sizes->measure(
+            [promise, x](const protocol::size_report& own) mutable { promise.deliver(sizes_reply{x.version, own}); });
         return promise;
       },
       [self](sizes_reply& x) { self->state.sizes->on_sample(std::move(x.report)); },

@@ -22,7 +22,7 @@ namespace {
 protocol::member_doubts doubts_of(const ring_manager_state& st) {
   std::map<node_id, const protocol::size_report*> reports;
   for (const auto& [index, report] : st.sizes->reports())
-    if (node_id node{index}; node == st.env->self || st.peers.count(node) > 0)
+    if (node_id node{index}; node == st.env->self || st.peers.contains(node))
       reports[node] = &report;
   auto doubts = protocol::doubts_about(st.ring(), st.state, reports);
   doubts.damaged = st.env->shared->condition.damaged_members();
@@ -134,13 +134,13 @@ namespace {
 void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan) {
   protocol::hindered_members hindered;
   for (const auto& m : plan.after.members)
-    if (auto waits = st.ring().find(m.id) == nullptr && st.candidates.by_name.count(m.name) > 0;
-        m.id != st.env->self && st.peers.count(m.id) == 0 && !waits)
+    if (auto waits = st.ring().find(m.id) == nullptr && st.candidates.by_name.contains(m.name);
+        m.id != st.env->self && !st.peers.contains(m.id) && !waits)
       hindered.absent.insert(m.id);
   hindered.damaged = st.env->shared->condition.damaged_members();
   auto stalling = protocol::members_stalling_jobs(plan.after, {}, hindered);
   for (auto node : hindered.damaged)
-    if (stalling.count(node) > 0 && hindered.absent.count(node) == 0)
+    if (stalling.contains(node) && !hindered.absent.contains(node))
       plan.warnings.push_back(plan.after.find(node)->name +
                               " has lost keys to damage: a partition that lacks them does not move until they are "
                               "repaired or salvaged (see incidents in `crema ctl status`)");
@@ -151,7 +151,7 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
                                           "over what it has. If it is dead for good, say so: remove {}, or replace {} "
                                           "... gone",
                                           m.name, st.env->name, m.name, m.name));
-    else if (stalling.count(node) > 0)
+    else if (stalling.contains(node))
       plan.warnings.push_back(fmt::format(
           "{0} cannot be reached from {1}: the change is not over before it {2}. Start it; if it is dead for good, say "
           "so: remove {0}",
@@ -165,7 +165,7 @@ std::string never_heard(const ring_manager_state& st) {
   auto known = given(st).directories;
   std::string names;
   for (const auto& m : st.ring().members)
-    if (m.directory == 0 && known.count(m.id) == 0)
+    if (m.directory == 0 && !known.contains(m.id))
       names += (names.empty() ? "" : ", ") + m.name;
   return names;
 }
@@ -195,7 +195,7 @@ protocol::force_given given_to_force(const ring_manager_state& st) {
   for (const auto& m : st.ring().members) {
     auto runs_with = result.plan.directories.find(m.id);
     auto forgot = st.ring().epoch > 1 && runs_with != result.plan.directories.end() && runs_with->second != m.directory;
-    if (result.reachable.count(m.id) > 0 && !forgot && !failed_lately) // None counts after a failed attempt.
+    if (result.reachable.contains(m.id) && !forgot && !failed_lately) // None counts after a failed attempt.
       result.voting.insert(m.id);
   }
   result.number = [&st](const protocol::ring& draft) { return st.agreed->forced_number(protocol::encode_ring(draft)); };
@@ -218,7 +218,7 @@ nlohmann::json force(ring_manager_self self, const topology_order& order) {
     return error_json(why);
   // A forced epoch that names an outdated directory of a member would leave that member without a vote.
   for (const auto& [node, peer] : st.peers)
-    if (st.ring().find(node) != nullptr && st.state.directories.count(node) == 0)
+    if (st.ring().find(node) != nullptr && !st.state.directories.contains(node))
       return error_json(st.env->name_of(node) + " has just connected and has not yet reported its data directory: try "
                                                 "again in a second");
   auto result = protocol::plan_force(st.ring(), lost, given_to_force(st));
@@ -245,7 +245,7 @@ nlohmann::json force(ring_manager_self self, const topology_order& order) {
 std::function<void(std::string)> recording_answer(const ring_manager_state& st, const topology_query& query,
                                                   const std::vector<protocol::topology_change>& changes) {
   return [env = st.env, query, changes](std::string outcome) {
-    std::string prefix = outcome.find(phrase::outcome_unknown) != std::string::npos ? "outcome unknown: " : "";
+    std::string prefix = outcome.contains(phrase::outcome_unknown) ? "outcome unknown: " : "";
     if (!prefix.empty() || !parse_json(outcome).contains("error"))
       for (const auto& change : changes)
         env->record({protocol::event_kind::topology, prefix + protocol::to_words(change), query.order.client_user,
@@ -260,7 +260,7 @@ std::string new_risk_of(const ring_manager_state& st, const protocol::pending_pl
   if (gone == protocol::gone_members(st.ring().members))
     return {};
   for (const auto& name : protocol::losses_without(st.ring(), gone, doubts_of(st)).buckets)
-    if (planned.buckets_at_risk.count(name) == 0)
+    if (!planned.buckets_at_risk.contains(name))
       return "nothing was changed: bucket " + name +
              " may now lose acknowledged writes, which the plan did not show (allowed: plan again)";
   return {};

@@ -51,7 +51,7 @@ void pass_to_proposer(ring_manager_self self, protocol::proposer_choice::choice 
 std::chrono::milliseconds turn(const ring_manager_state& st) {
   constexpr std::chrono::seconds turn_length{3};
   auto before = std::count_if(st.ring().members.begin(), st.ring().members.end(), [&st](const auto& m) {
-    return m.id < st.env->self && st.peers.count(m.id) > 0 && m.state != protocol::member_state::joining &&
+    return m.id < st.env->self && st.peers.contains(m.id) && m.state != protocol::member_state::joining &&
            !m.is_vacated();
   });
   return before * turn_length;

@@ -113,7 +113,7 @@ void begin_roll_call(ring_manager_state& st, const topology_query& x) {
 
 void on_roll_call_note(ring_manager_state& st, const ring_message& x) {
   auto sender = caf::actor_cast<caf::actor>(st.self->current_sender());
-  if (!sender || st.peers.count(x.from) == 0)
+  if (!sender || !st.peers.contains(x.from))
     return;
   // The report goes to the sending actor, so a later process of that node cannot take it for an answer of its own.
   if (x.is(ring_note::roll_call))
@@ -130,9 +130,9 @@ void note_epoch_of_older_peer(ring_manager_state& st, node_id peer, uint64_t epo
 }
 
 void advance_roll_calls(ring_manager_state& st) {
-  erase_if(st.roll_call.callers, [&st](auto& x) { return report_to(st, x.second); });
+  std::erase_if(st.roll_call.callers, [&st](auto& x) { return report_to(st, x.second); });
   auto& waits = st.roll_call.waits;
-  erase_if(waits, [&st](const auto& x) { return answer_if_done(st, x); });
+  std::erase_if(waits, [&st](const auto& x) { return answer_if_done(st, x); });
   if (!waits.empty() && st.now() >= st.roll_call.called + call_again)
     call_peers(st);
 }

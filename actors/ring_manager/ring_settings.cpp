@@ -24,7 +24,7 @@ void for_each_record(Visit visit) {
 bool is_unseen_newcomer(const ring_manager_state& st, const protocol::member& m) {
   // Ids grow, so this node would have met a later member that had run before it was vacated.
   auto is_new = m.state == protocol::member_state::joining || (m.is_vacated() && st.env->self < m.id);
-  return is_new && m.id != st.env->self && st.peers.count(m.id) == 0 && st.upgraded.begin()->second.count(m.id) == 0;
+  return is_new && m.id != st.env->self && !st.peers.contains(m.id) && !st.upgraded.begin()->second.contains(m.id);
 }
 
 /// The members that are not known to speak this version.
@@ -36,7 +36,7 @@ std::vector<node_id> members_behind(const ring_manager_state& st, uint16_t versi
   std::vector<node_id> behind;
   for (const auto& m : st.ring().members)
     if (m.state != protocol::member_state::gone && !is_unseen_newcomer(st, m) &&
-        (m.id == st.env->self ? st.env->speaks.newest < version : st.upgraded.at(version).count(m.id) == 0))
+        (m.id == st.env->self ? st.env->speaks.newest < version : !st.upgraded.at(version).contains(m.id)))
       behind.push_back(m.id);
   return behind;
 }
@@ -45,7 +45,7 @@ protocol::format_state state_of_format(const ring_manager_state& st, const proto
   if (st.ring().stores(format))
     return {};
   auto behind = members_behind(st, format.first_version);
-  auto is_up = [&st](node_id node) { return node == st.env->self || st.peers.count(node) > 0; };
+  auto is_up = [&st](node_id node) { return node == st.env->self || st.peers.contains(node); };
   auto is_refused = format.has_fallback ? !behind.empty() || !protocol::cure_of_minority(st.ring(), is_up).empty()
                                         : std::any_of(behind.begin(), behind.end(), is_up);
   auto all_up = std::all_of(st.ring().members.begin(), st.ring().members.end(),

@@ -115,7 +115,7 @@ void add_sharding(nlohmann::json& topology, const protocol::ring& ring, const pr
   const auto& job = *ring.sharding;
   const auto& target = *ring.find_bucket(job.target);
   auto size_of = [&sizes](bucket_id id) {
-    return sizes.buckets.count(id) > 0 ? sizes.buckets.at(id) : protocol::bucket_size{};
+    return sizes.buckets.contains(id) ? sizes.buckets.at(id) : protocol::bucket_size{};
   };
   auto all = size_of(job.source), copied = size_of(job.target);
   topology["sharding"] = {{"id", job.id},         {"bucket", target.name},

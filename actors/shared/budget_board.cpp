@@ -44,7 +44,7 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
       shared = at;
     for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x) {
       const auto& [id, roles] = *x;
-      auto is_local = roles.in_sync.count(self) > 0;
+      auto is_local = roles.in_sync.contains(self);
       protocol::partition_use use;
       protocol::victim_offer offer;
       if (auto old = old_places.find(id); old != old_places.end() && (is_local || budget.bytes != 0)) {
@@ -140,7 +140,7 @@ std::string budget_board::offers_for_peers() const {
 
 void budget_board::hear_offers(node_id from, std::optional<std::string> offers, duration until) {
   std::lock_guard lock{mutex_};
-  auto is_news = heard_.count(from) == 0 || heard_[from].encoded != offers;
+  auto is_news = !heard_.contains(from) || heard_[from].encoded != offers;
   heard_[from] = {std::move(offers), until};
   if (is_news)
     pass_on_offers();

@@ -64,7 +64,7 @@ public:
 
   bool leaves(node_id node) const override {
     std::lock_guard lock{mutex_};
-    return leaving_.count(node) > 0 || (leases_ && leases_->pace_of(node).peer >= protocol::peer_pace::slow);
+    return leaving_.contains(node) || (leases_ && leases_->pace_of(node).peer >= protocol::peer_pace::slow);
   }
   protocol::strong::link_pace pace_of(node_id node) const override {
     std::lock_guard lock{mutex_};

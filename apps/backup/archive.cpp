@@ -43,7 +43,7 @@ bool archive::check(const result<void>& outcome) { return outcome || fail(outcom
 
 bool archive::open(const std::string& place, use what) {
   target_.reset();
-  auto opened = open_target(place, what).map([this](auto x) { target_ = std::move(x); });
+  auto opened = open_target(place, what).transform([this](auto x) { target_ = std::move(x); });
   is_in_use_ = !opened && opened.error().why == errc::busy;
   return check(opened) && reload() && (what == use::read || check(remove_leftovers()));
 }
@@ -53,7 +53,7 @@ std::string archive::manifest_of(uint64_t number) { return folder_of(number) + "
 bool archive::reload() { return check(load()); }
 
 bool archive::reload(uint64_t number) {
-  erase_if(points_, [number](const auto& x) { return x.number == number; });
+  std::erase_if(points_, [number](const auto& x) { return x.number == number; });
   auto highest = last_;
   auto loaded = load_point(number);
   last_ = std::max(last_, highest);
@@ -177,7 +177,7 @@ bucket_chain archive::chain_of(const backup_point& point, const std::string& buc
     auto before = x->base();
     x = find(before);
     if (x == nullptr) {
-      fail(damaged_.count(before) > 0 ? damaged_.at(before) : folder_of(before) + "/" + manifest_name + " is missing");
+      fail(damaged_.contains(before) ? damaged_.at(before) : folder_of(before) + "/" + manifest_name + " is missing");
       return {};
     }
   }
@@ -202,7 +202,7 @@ bool archive::remove_unused(const backup_point& x) {
   for (const auto& b : x.buckets)
     for (const auto& part : b.parts)
       used.insert({part.keys.name, part.values.name});
-  return check(remove_in(x.number, [&](const auto& name) { return used.count(file_of(x.number, name)) == 0; }));
+  return check(remove_in(x.number, [&](const auto& name) { return !used.contains(file_of(x.number, name)); }));
 }
 
 } // namespace crema::cli

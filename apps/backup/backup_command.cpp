@@ -64,7 +64,7 @@ int backup(const backup_options& options) {
 CLI::Validator seconds_between(uint64_t min_s, uint64_t max_s, const std::string& range) {
   auto convert = [=](std::string& text) -> std::string {
     auto has_unit = text.find_first_not_of("+0123456789 ") != std::string::npos;
-    auto ms = parse_duration_ms(text.substr(text.rfind('+', 0) == 0 ? 1 : 0) + (has_unit ? "" : "s"));
+    auto ms = parse_duration_ms(text.substr(text.starts_with('+') ? 1 : 0) + (has_unit ? "" : "s"));
     if (!ms || *ms / 1000 < min_s || *ms / 1000 > max_s)
       return "\"" + text + "\" is not a duration from " + range +
              " (allowed: a number with s, m, h, d or w, as in 1h30m)";

@@ -69,7 +69,7 @@ private:
     if (!nodes.open())
       return fail(nodes.why());
     auto chosen = nodes.buckets();
-    erase_if(chosen, [&](const bucket_facts& b) {
+    std::erase_if(chosen, [&](const bucket_facts& b) {
       auto is_named = [&](const std::string& given) { return given == b.name || given == std::to_string(b.db); };
       return !o_.buckets.empty() && none_of(o_.buckets, is_named);
     });

@@ -65,7 +65,7 @@ void tell_result(const backup_summary& summary) {
 }
 
 bool is_damage(const std::string& finding) {
-  return finding.find(" is damaged") != std::string::npos || finding.find(" is missing") != std::string::npos;
+  return finding.contains(" is damaged") || finding.contains(" is missing");
 }
 
 bool is_running(const archive& backups, const backup_point& x) {
@@ -168,7 +168,7 @@ int report_backups(const backup_options& options) {
     all.push_back(described(x));
     if (auto state = present_state(backups, found, x); !state.empty())
       all.back()["state"] = state;
-    if (found.count(x.number) == 0)
+    if (!found.contains(x.number))
       continue;
     const auto& damages = found.at(x.number);
     all.back()["damage"] = damages;

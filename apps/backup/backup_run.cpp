@@ -135,9 +135,9 @@ bool backup_run::may_read_all() {
   auto tried = is_selected ? nodes_.ask({"KV.VERSION", "-", "?"}) : std::nullopt;
   if (!tried)
     why_ = nodes_.why();
-  else if (tried->text.find("unknown command") != std::string::npos)
+  else if (tried->text.contains("unknown command"))
     why_ = "a node is of an older release, which has no KV.VERSION (allowed: after an upgrade of all nodes)";
-  else if (tried->text.rfind("NOPERM", 0) == 0)
+  else if (tried->text.starts_with("NOPERM"))
     why_ = without_code(tried->text) + " (allowed: a user that may read everything, as docs/guide/backup.md shows)";
   return why_.empty();
 }
@@ -356,7 +356,7 @@ bool backup_run::read_bucket(size_t number, const method& how, bucket_saver& sav
   auto whole = saver.save_key_by_key(scan);
   covered = scan.covered();
   if (before && covered.gap.empty() &&
-      all_of(covered.unread, [&](const auto& x) { return before->unread.count(x) > 0; }))
+      all_of(covered.unread, [&](const auto& x) { return before->unread.contains(x); }))
     feed = {before->cursor};
   return whole;
 }
@@ -385,7 +385,7 @@ void backup_run::save_users() {
   auto told = nodes_.ask({"ACL", "LIST"});
   if (!told || told->what != resp_reply::kind::array) {
     point_.users_missing = told ? without_code(told->text) : nodes_.why();
-    return note_unread(fail("users and their rights are not in this backup: " + point_.users_missing).value());
+    return note_unread(fail("users and their rights are not in this backup: " + point_.users_missing).error());
   }
   for (auto& user : told->elements)
     point_.users.push_back(std::move(user.text));

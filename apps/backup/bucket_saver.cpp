@@ -215,7 +215,7 @@ bool bucket_saver::read_changed(bucket_scan& scan) {
       continue;
     }
     std::vector<bucket_scan::request> requests; // Up to the next large collection.
-    for (auto i = first; i < keys.size() && large->count(keys[i]) == 0; ++i)
+    for (auto i = first; i < keys.size() && !large->contains(keys[i]); ++i)
       requests.push_back({keys[i], {{"KV.VERSION", keys[i], "VALUES"}}});
     auto done = scan.read(requests, [&](size_t i, std::vector<resp_reply>& replies) {
       write_reply(*changed[first + i], replies.front());
@@ -238,7 +238,7 @@ void bucket_saver::write_gone(size_t until) {
 }
 
 void bucket_saver::write_gone(const std::string& key) {
-  if (gaps_->count(order_.partition_of(key)) > 0)
+  if (gaps_->contains(order_.partition_of(key)))
     return;
   out_.write({key, {}, {}}); // An error is seen by goes_on().
   ++gone_;
@@ -252,7 +252,7 @@ void bucket_saver::write_reply(looked_at& x, resp_reply& told) {
     x.listed = x.before.empty();
     return;
   }
-  if (told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
+  if (told.is_error() && told.text.starts_with("WRONGTYPE"))
     return could_not_read(x, "a collection can only be saved with KV.SNAPSHOT");
   if (told.is_error())
     return could_not_read(x, without_code(told.text));

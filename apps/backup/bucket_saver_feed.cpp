@@ -62,7 +62,7 @@ result<void> bucket_saver::save_partition(snapshot_scan& scan, const open_snapsh
       break;
     CREMA_CHECK(scan.keep_open());
   }
-  if (!told && has_place && told.error().text.rfind("TOOOLD", 0) == 0) {
+  if (!told && has_place && told.error().text.starts_with("TOOOLD")) {
     place.clear();
     return save_partition(scan, from, place);
   }

@@ -18,7 +18,7 @@ damage_check::needs damage_check::needs_of(const backup_point& point, const std:
     for (const auto* saved : chain)
       for (const auto& part : saved->parts)
         for (const auto* file : {&part.keys, &part.values})
-          if (known_.count(file->name) == 0) {
+          if (!known_.contains(file->name)) {
             x.unread.push_back(file);
             x.unread_bytes += file->bytes;
           } else if (const auto& why = known_[file->name]; !why.empty()) {

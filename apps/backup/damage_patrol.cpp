@@ -35,7 +35,7 @@ std::string damage_patrol::visit(archive& backups) {
   for (size_t i = 0; i < std::min(files.size(), sizes_per_visit) && credit_bytes_ > 0; ++i) {
     const auto& file = *files[next_read_++ % files.size()];
     credit_bytes_ -= std::max(static_cast<int64_t>(file.bytes), file_bytes_min);
-    if (auto why = damage_of(backups.target(), file); why.rfind("is ", 0) == 0)
+    if (auto why = damage_of(backups.target(), file); why.starts_with("is "))
       return file.name + " " + why;
   }
   return {};

@@ -81,7 +81,7 @@ bool key_restorer::remove_expired(const restore_step& step, const std::string& k
 bool key_restorer::write_values(const restore_step& step, saved_key&& x) {
   auto now = ms_since_1970();
   auto is_over = [now](const saved_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
-  erase_if(x.values, is_over);
+  std::erase_if(x.values, is_over);
   if (x.values.empty()) {
     ++expired_;
     return remove_expired(step, x.key);

@@ -65,7 +65,7 @@ std::optional<uint64_t> take_duration(time_text& in) {
   while (auto count = in.number(1, 9)) {
     auto word = in.letters();
     word = word == "secs" || word == "mins" ? word.substr(0, 3) : word == "hr" || word == "hrs" ? "h" : word;
-    auto is_meant = [&word](const auto& unit) { return !word.empty() && unit.first.substr(0, word.size()) == word; };
+    auto is_meant = [&word](const auto& unit) { return !word.empty() && unit.first.starts_with(word); };
     const auto* unit = std::find_if(units.begin(), units.end(), is_meant);
     if (unit == units.end())
       return std::nullopt;

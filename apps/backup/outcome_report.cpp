@@ -23,12 +23,12 @@ void report_outcome(const std::vector<address>& nodes, const backup_point& x, st
     auto reply = node->call(words);
     if (reply && !reply->is_error())
       return;
-    if (reply && reply->text.rfind("NOPERM", 0) == 0) {
+    if (reply && reply->text.starts_with("NOPERM")) {
       why = "the user lacks the right +kv.events";
       break;
     }
     auto is_older =
-        reply && (reply->text.rfind("ERR unknown command", 0) == 0 || reply->text.rfind("ERR KV.EVENTS takes", 0) == 0);
+        reply && (reply->text.starts_with("ERR unknown command") || reply->text.starts_with("ERR KV.EVENTS takes"));
     why = is_older ? "the nodes run an older release" : reply ? without_code(reply->text) : node->error();
     std::string unanswered;
     if (auto status = is_older ? ask(*node, {"KV.STATUS"}, unanswered) : std::nullopt)

@@ -73,7 +73,7 @@ bool packed_writer::check(const result<void>& outcome) {
 bool packed_writer::create(backup_target& target, const std::string& name) {
   path_ = target.path_of(name);
   facts_.name = name;
-  return check(target.create(name).map([this](auto file) { file_ = std::move(file); }));
+  return check(target.create(name).transform([this](auto file) { file_ = std::move(file); }));
 }
 
 bool packed_writer::write(std::string_view lines) { return pack(lines, false); }
@@ -166,7 +166,7 @@ std::string_view packed_reader::peek_at_long_line() {
   while (buffer_.size() - at_ < piece_bytes && buffer_.find('\n', at_) == std::string::npos && fill()) {
   }
   auto rest = std::string_view{buffer_}.substr(at_);
-  return rest.find('\n') == std::string_view::npos ? rest : "";
+  return !rest.contains('\n') ? rest : "";
 }
 
 std::optional<std::string_view> packed_reader::next() {

@@ -34,7 +34,7 @@ result<void> presence_check::read_ahead() {
   }
   auto take = [this](const std::vector<resp_reply>& replies) {
     const auto& x = replies.front();
-    auto is_collection = x.is_error() && x.text.rfind("WRONGTYPE", 0) == 0;
+    auto is_collection = x.is_error() && x.text.starts_with("WRONGTYPE");
     if (x.is_error() && !is_collection)
       error_ = without_code(x.text);
     answers_.push_back(is_strong_ ? x.integer > 0

@@ -22,7 +22,7 @@ int restore_with_report(restore_run& run) {
 }
 
 void choose_moment(const std::string& text, restore_options& options) {
-  options.at = protocol::parse_whole<uint64_t>(text.substr(text.rfind('+', 0) == 0 ? 1 : 0)).value_or(0);
+  options.at = protocol::parse_whole<uint64_t>(text.substr(text.starts_with('+') ? 1 : 0)).value_or(0);
   options.at_ms = options.at == 0 ? parse_moment_ms(text, ms_since_1970()) : std::nullopt;
   if (options.at == 0 && !options.at_ms)
     throw CLI::ValidationError{"--at", std::string{"neither a time nor the number of a backup (allowed: a number that "

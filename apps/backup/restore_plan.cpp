@@ -168,7 +168,7 @@ private:
     auto name = there.name();
     auto lacks_shards =
         text_in(saved.settings, "transactions") == "slot" && text_in(there.settings, "transactions") == "bucket";
-    auto can_shard = lacks_shards && name == saved.name() && empty_.count(name) > 0 && nodes_ > 1;
+    auto can_shard = lacks_shards && name == saved.name() && empty_.contains(name) && nodes_ > 1;
     auto shards = can_shard ? std::min(saved.partitions != 0 ? saved.partitions : point_.partitions, partitions_) : 0;
     auto settings = saved.settings;
     if (lacks_shards)
@@ -177,7 +177,7 @@ private:
     const auto& shared = point_.settings.others;
     auto found = shared.find(protocol::setting::maxmemory);
     auto was_shared = found != shared.end() && found->second == text_in(saved.settings, "maxmemory");
-    if (was_shared && chosen_.bucket.empty() && result.sharing_budget.count(name) > 0) // It comes with the settings.
+    if (was_shared && chosen_.bucket.empty() && result.sharing_budget.contains(name)) // It comes with the settings.
       for (const auto* field : {"maxmemory", "maxmemory_policy"})
         settings.erase(field);
     auto note = differences(settings, there.settings);
@@ -220,7 +220,7 @@ private:
       settings["db"] = *wanted_db;
     auto db = number_in(settings, "db");
     if (!dbs_.insert(db).second) {
-      auto is_reserved = [this](uint64_t x) { return is_in_backup(x) || chosen_.dbs_of_users.count(x) > 0; };
+      auto is_reserved = [this](uint64_t x) { return is_in_backup(x) || chosen_.dbs_of_users.contains(x); };
       for (uint64_t tried = 0; tried <= protocol::db_max && (is_reserved(db) || !dbs_.insert(db).second); ++tried)
         db = db == protocol::db_max ? 0 : db + 1;
     }

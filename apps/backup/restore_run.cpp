@@ -502,7 +502,7 @@ void restore_run::drop_exceeded_budget(cluster_settings& settings) {
   auto status = nodes_.ask_status();
   uint64_t used = 0, keys = 0;
   for (const auto& b : list_in(status.value_or(nlohmann::json::object()), "buckets"))
-    if (plan_.sharing_budget.count(text_in(b, "name")) > 0) {
+    if (plan_.sharing_budget.contains(text_in(b, "name"))) {
       used += number_in(b, "bytes");
       keys += number_in(b, "keys");
     }
@@ -511,7 +511,7 @@ void restore_run::drop_exceeded_budget(cluster_settings& settings) {
     saved_keys += plan_.sharing_budget.count(step.into) > 0 ? step.saved->keys : 0;
   // A full cache is a little above its budget, and one without a policy may be far above it.
   auto is_as_saved = keys <= saved_keys &&
-                     (used <= budget + budget / 20 || settings.others.count(protocol::setting::maxmemory_policy) == 0);
+                     (used <= budget + budget / 20 || !settings.others.contains(protocol::setting::maxmemory_policy));
   if (status && (used <= budget || is_as_saved))
     return;
   settings.others.erase(saved);

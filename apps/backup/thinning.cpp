@@ -17,7 +17,7 @@ bool has_many_more(const archive& backups, uint32_t count) {
 }
 
 /// True for the finding of a file that may be sound.
-bool may_be_sound(const std::string& finding) { return finding.find("cannot be read") != std::string::npos; }
+bool may_be_sound(const std::string& finding) { return finding.contains("cannot be read"); }
 
 /// The newest backup that can be restored and for which `is_wanted` holds; null if there is none. Fails if a file
 /// cannot be checked, because it may be the only sound one.
@@ -43,7 +43,7 @@ result<void> add_copies_of(const archive& backups, damage_check& check, const st
                            const std::string& node, std::vector<const backup_point*>& found) {
   CREMA_TRY(const auto* last_read, newest_intact(backups, check, [&](const backup_point& x) {
               const auto* saved = x.find_bucket(bucket);
-              return saved != nullptr && !saved->is_partial() && saved->covered.unread.count(node) == 0;
+              return saved != nullptr && !saved->is_partial() && !saved->covered.unread.contains(node);
             }));
   found.push_back(last_read);
   for (const auto& x : backups.points())

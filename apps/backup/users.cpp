@@ -37,7 +37,7 @@ struct db_rule {
 std::optional<db_rule> db_rule_in(std::string_view word) {
   auto end = word.find_last_not_of(')') + 1;
   for (std::string_view prefix : {"bucket:", "+select|"})
-    if (word.substr(0, prefix.size()) == prefix)
+    if (word.starts_with(prefix))
       if (auto db = protocol::parse_whole<uint16_t>(word.substr(prefix.size(), end - prefix.size())))
         return db_rule{prefix, word.substr(end), *db};
   return std::nullopt;
@@ -53,7 +53,7 @@ std::vector<std::string> renumber_rules(listed_user& user, const std::map<uint64
     if (moved != dbs.end() && moved->second != named->db) {
       rules.push_back(fmt::format("{}{}{}", named->prefix, moved->second, named->suffix));
       changes.push_back(fmt::format("gets db {} instead of {}, as its bucket has", moved->second, named->db));
-    } else if (named && moved == dbs.end() && taken.count(named->db) > 0) {
+    } else if (named && moved == dbs.end() && taken.contains(named->db)) {
       if (!rules.empty())
         rules.back() += named->suffix;
       changes.push_back(fmt::format("loses db {}, whose bucket here is not from the backup", named->db));
@@ -95,8 +95,7 @@ private:
     for (const auto* user = first; user != first + count; ++user)
       text += "user " + user->name + " " + joined(user->rules, " ") + "\n";
     auto reply = nodes_.ask({"KV.ACL", std::move(text)});
-    has_bulk_command_ =
-        reply && reply->text.rfind("ERR unknown command", 0) != 0 && reply->text.rfind("NOPERM", 0) != 0;
+    has_bulk_command_ = reply && !reply->text.starts_with("ERR unknown command") && !reply->text.starts_with("NOPERM");
     return reply && !reply->is_error();
   }
 

@@ -29,7 +29,7 @@ result<void> read_url(std::string_view text, std::vector<address>& nodes) {
 
 /// The path of a socket has a slash, and the name of a host has none.
 result<void> read_node(std::string_view text, std::vector<address>& nodes) {
-  if (text.find('/') == std::string_view::npos) {
+  if (!text.contains('/')) {
     auto why = config::read_addresses(std::string{text}, nodes);
     return why.empty() ? result<void>{} : fail(why);
   }
@@ -48,7 +48,7 @@ result<void> read_nodes(std::string_view text, std::vector<address>& nodes) {
     CREMA_CHECK(read_nodes(text.substr(0, comma), nodes));
     text.remove_prefix(text.find_first_not_of(' ', comma + 1));
   }
-  if (text.find('/') == std::string_view::npos)
+  if (!text.contains('/'))
     return read_node(text, nodes);
   for (auto word : split(text, ',')) {
     word.remove_prefix(std::min(word.find_first_not_of(' '), word.size()));
@@ -102,8 +102,8 @@ std::vector<address> nodes_to_ask(const std::vector<address>& given) {
 }
 
 bool may_do_elsewhere(const std::string& error) {
-  return error.rfind("NOQUORUM ", 0) == 0 || error.rfind("DRAINED ", 0) == 0 || error.rfind("MOVED ", 0) == 0 ||
-         error.rfind("BUSY ", 0) == 0;
+  return error.starts_with("NOQUORUM ") || error.starts_with("DRAINED ") || error.starts_with("MOVED ") ||
+         error.starts_with("BUSY ");
 }
 
 node_search::node_search(const std::vector<address>& given, std::chrono::milliseconds timeout)
@@ -121,7 +121,7 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
       auto reply = client->call(first);
       // CONFIG only shows that a node answers, so it may be renamed or forbidden to this user.
       auto is_barred = reply && first.front() == "CONFIG" &&
-                       (reply->text.rfind("ERR unknown command", 0) == 0 || reply->text.rfind("NOPERM", 0) == 0);
+                       (reply->text.starts_with("ERR unknown command") || reply->text.starts_with("NOPERM"));
       if (is_barred || (reply && !reply->is_error())) {
         client->set_timeout(timeout_);
         return client;
@@ -129,7 +129,7 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
       auto subject = first.front() == "KV.READY" ? to_string(where) + " is not ready: " : "";
       give_up(reply ? subject + without_code(reply->text) : client->error());
     } else {
-      found_ = found_ || client->error().rfind("cannot connect", 0) != 0; // TLS or the login has failed.
+      found_ = found_ || !client->error().starts_with("cannot connect"); // TLS or the login has failed.
       give_up(client->error());
     }
   }
@@ -141,7 +141,7 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
 void node_search::give_up(const std::string& refusal) {
   auto why = without_code(refusal);
   auto login = why.find(" does not take the password"); // All nodes have the same users, so one of them says it.
-  if (why_.find(why.substr(login == std::string::npos ? 0 : login)) == std::string::npos)
+  if (!why_.contains(why.substr(login == std::string::npos ? 0 : login)))
     why_ += (why_.empty() ? "" : "; ") + why;
 }
 

@@ -92,7 +92,7 @@ tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why) {
 }
 
 std::string with_tls_cure(const std::string& error, bool is_source) {
-  auto says = [&error](const char* words) { return error.find(words) != std::string::npos; };
+  auto says = [&error](const char* words) { return error.contains(words); };
   const std::string option = is_source ? "--source-" : "--";
   if (says("alert certificate required"))
     return "it requires a client certificate: pass one with " + option + "cert and " + option + "key";

@@ -86,7 +86,7 @@ int explain_key(const explain_options& options) {
       std::cout << (options.json ? reply->text + "\n" : format_replicas(options.key, parse_json(reply->text)));
       return exit_ok;
     }
-    auto is_older = reply && reply->text.rfind("ERR unknown command", 0) == 0;
+    auto is_older = reply && reply->text.starts_with("ERR unknown command");
     search.give_up(is_older ? "it runs an older release, which has only KV.EXPLAIN"
                    : reply  ? reply->text
                             : client->error());

@@ -58,7 +58,7 @@ std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::
   node_search search{options.nodes, std::chrono::milliseconds{options.timeout_ms}};
   while (auto client = search.next({"SELECT", options.bucket.empty() ? db_of_url_or("0") : options.bucket})) {
     auto reply = client->call(words);
-    auto is_strong = reply && reply->is_error() && reply->text.find(phrase::eventual_only) != std::string::npos;
+    auto is_strong = reply && reply->is_error() && reply->text.contains(phrase::eventual_only);
     if (auto plain = is_strong ? plain_command(options, words) : std::nullopt)
       if (reply = client->call(*plain); reply && !reply->is_error())
         return as_with_context(words.front(), std::move(*reply));
@@ -115,7 +115,7 @@ int get(const kv_options& options) {
 
 int write(kv_options& options, std::vector<std::string> words) {
   // The context is the token itself, or @FILE: a file that --context-out wrote.
-  if (auto given = options.context; given.rfind('@', 0) == 0)
+  if (auto given = options.context; given.starts_with('@'))
     if (std::ifstream in{given.substr(1)}; !std::getline(in, options.context))
       return failed("cannot read a context from " + given.substr(1));
   if (!options.context.empty())
@@ -209,9 +209,8 @@ void add_kv_commands(CLI::App& app, action& chosen) {
   add_common(*del_command, *options);
   add_write_options(*del_command, *options);
   del_command->footer("Example:\n  crema del greeting");
-  del_command->callback([options, &chosen] {
-    chosen = [options] { return write(*options, {"KV.DEL", options->key}); };
-  });
+  del_command->callback(
+      [options, &chosen] { chosen = [options] { return write(*options, {"KV.DEL", options->key}); }; });
 }
 
 } // namespace crema::cli

@@ -70,7 +70,7 @@ result<void> check_user(resp_client& client, const std::string& user) {
   auto names = user != "default" ? user_names(client) : name_set{user};
   if (!names)
     std::cerr << "warning: cannot check that the user exists: " << names.error().text << "\n";
-  if (!names || names->count(user) > 0)
+  if (!names || names->contains(user))
     return {};
   auto meant = std::find_if(names->begin(), names->end(), [&user](const auto& x) { return are_nearly_equal(x, user); });
   return fail("there is no user " + config::quoted(user) + ", so nothing was changed" +
@@ -90,7 +90,7 @@ int set_password(const ctl_options& options) {
   std::vector<std::string> words{"ACL", "SETUSER", options.user, "resetpass", ">" + *password};
   auto reply =
       options.user == "default" ? client->call({"CONFIG", "SET", "requirepass", *password}) : client->call(words);
-  auto is_disabled = [&reply] { return reply && reply->text.rfind("ERR unknown command", 0) == 0; };
+  auto is_disabled = [&reply] { return reply && reply->text.starts_with("ERR unknown command"); };
   if (is_disabled() && options.user == "default")
     reply = client->call(words);
   if (is_disabled()) // The reply repeats the password.

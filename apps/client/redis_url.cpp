@@ -43,11 +43,11 @@ result<void> read_url_login(std::string_view text, redis_url& url) {
 
 /// @param text "/5", "?db=5", "/" or nothing.
 result<void> read_url_db(std::string_view text, redis_url& url) {
-  if (text.substr(0, 1) == "/")
+  if (text.starts_with("/"))
     text.remove_prefix(1);
   if (text.empty())
     return {};
-  if (text.substr(0, 4) == "?db=")
+  if (text.starts_with("?db="))
     text.remove_prefix(4);
   if (text.find_first_of("?&") != std::string_view::npos)
     return bad_url("has options: remove them");
@@ -86,7 +86,7 @@ result<redis_url> parse_node_url(std::string_view text) {
     text.remove_prefix(at + 1);
   }
   auto path = text.substr(0, text.find('?'));
-  if (path.substr(0, 1) != "/")
+  if (!path.starts_with("/"))
     return fail("the URL has no absolute path (allowed: unix://[[USER]:PASSWORD@]/PATH[?db=DB])");
   CREMA_TRY(url.where, socket_at(path));
   CREMA_CHECK(read_url_db(text.substr(path.size()), url));

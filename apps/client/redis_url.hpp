@@ -20,7 +20,7 @@ struct redis_url {
 };
 
 /// True if the text has the form SCHEME://..., whatever the scheme.
-inline bool is_url(std::string_view text) { return text.find("://") != std::string_view::npos; }
+inline bool is_url(std::string_view text) { return text.contains("://"); }
 
 /// Decodes %XX in the user and the password. A single word before the '@' is the password, as for redis-cli.
 /// A failure never repeats the URL, which may hold a password.

@@ -60,7 +60,7 @@ bool bind_to_loopback(int fd, int family) {
 } // namespace
 
 std::string without_code(const std::string& refusal) {
-  return refusal.rfind("ERR ", 0) == 0 ? refusal.substr(4) : refusal;
+  return refusal.starts_with("ERR ") ? refusal.substr(4) : refusal;
 }
 
 void append_command(std::string& bytes, const std::vector<std::string>& words) {
@@ -122,7 +122,7 @@ bool resp_client::open(const address& where) {
   auto is_local = leads_to_own_address(socket_.get());
   if (!uses_tls() || begin_tls()) {
     auto reply = is_local ? call({"PING"}) : resp_reply{};
-    if (reply && reply->text.rfind("DENIED", 0) != 0)
+    if (reply && !reply->text.starts_with("DENIED"))
       return true;
     if (reply)
       fail(reply->text);
@@ -182,7 +182,7 @@ bool resp_client::log_in() {
   auto reply = authenticate(user.empty() ? "default" : std::string{without_blanks(user)}, password);
   if (!reply || !reply->is_error())
     return reply.has_value();
-  if (reply->text.rfind("WRONGPASS", 0) != 0) // The node refuses the connection, whatever the password.
+  if (!reply->text.starts_with("WRONGPASS")) // The node refuses the connection, whatever the password.
     return fail(to_string(where_) + ": " + without_code(reply->text));
   return fail(to_string(where_) + " does not take the password in " +
               (url.password == password ? "the URL" : "CREMA_PASSWORD") +
@@ -193,7 +193,7 @@ std::optional<resp_reply> resp_client::authenticate(const std::string& user, con
   std::optional<resp_reply> reply;
   for (const auto& form : passwords_to_try(password)) {
     reply = user.empty() ? call({"AUTH", form}) : call({"AUTH", user, form});
-    if (!reply || reply->text.rfind("WRONGPASS", 0) != 0)
+    if (!reply || !reply->text.starts_with("WRONGPASS"))
       break;
   }
   return reply;
@@ -217,7 +217,7 @@ bool resp_client::begin_tls(SSL_CTX* of_other) {
     if (!has_ended && wait_for(state))
       continue;
     why = has_ended ? tls_->error() : std::strerror(errno);
-    if (tls_->is_answered() || why.find("alert") != std::string::npos)
+    if (tls_->is_answered() || why.contains("alert"))
       return fail("no TLS with " + to_string(where_) + ": " +
                   with_tls_cure(why.empty() ? "the connection was closed" : why, is_other_));
     // A port without TLS answers in plain text, closes the connection, or waits for the end of a line.
@@ -334,9 +334,9 @@ bool resp_client::read_reply(resp_reply& reply, size_t depth) {
     reply.what = kind::text;
     return true;
   case '-':
-    if (reply.text.rfind("NOAUTH", 0) == 0)
+    if (reply.text.starts_with("NOAUTH"))
       reply.text += " (allowed: with the password in CREMA_PASSWORD, and the user in CREMA_USER if it is not default)";
-    if (!is_other_ && reply.text.rfind("ERR this node takes clients by TLS only", 0) == 0) // Its cure is for redis-cli.
+    if (!is_other_ && reply.text.starts_with("ERR this node takes clients by TLS only")) // Its cure is for redis-cli.
       reply.text =
           "ERR the node takes clients by TLS only: pass its certificate authority with --cacert or CREMA_CACERT";
     reply.what = kind::error;

@@ -27,7 +27,7 @@ socket_routes& known_routes() {
 } // namespace
 
 result<config::address> socket_at(std::string_view path) {
-  if (path.substr(0, socket_prefix.size()) == socket_prefix)
+  if (path.starts_with(socket_prefix))
     path.remove_prefix(socket_prefix.size());
   std::error_code error;
   auto whole = std::filesystem::absolute(path, error).lexically_normal().string();

@@ -8,7 +8,7 @@
 
 namespace crema::cli {
 
-inline bool is_socket(const config::address& where) { return where.port == 0 && where.host.rfind('/', 0) == 0; }
+inline bool is_socket(const config::address& where) { return where.port == 0 && where.host.starts_with('/'); }
 
 /// Makes the path absolute, and drops a prefix "unix:". Fails if it is empty or too long for a socket.
 result<config::address> socket_at(std::string_view path);

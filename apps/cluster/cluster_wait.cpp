@@ -161,9 +161,9 @@ private:
     for (const auto& node : nodes_)
       if (is_non_member(node))
         std::cout << members->explain(node.config->name, !has_ended(node)) << "\n";
-    erase_if(ended_, [&](const ended_node& end) { return is_non_member(end.node); });
+    std::erase_if(ended_, [&](const ended_node& end) { return is_non_member(end.node); });
     for (auto* list : {&waiting_, &nodes_})
-      erase_if(*list, is_non_member);
+      std::erase_if(*list, is_non_member);
   }
 
   bool has_ended(const starting_node& node) const {

@@ -55,9 +55,7 @@ private:
     auto shown = ask_at(options_.where, {"KV.TOPOLOGY", "SHOW"}, why_);
     auto status = shown ? ask_at({shown->from}, {"KV.STATUS"}, why_) : std::nullopt;
     if (!status)
-      return options_.yes && why_.find("permissions") == std::string::npos && why_.find("password") == std::string::npos
-                 ? needs_retry
-                 : is_refused;
+      return options_.yes && !why_.contains("permissions") && !why_.contains("password") ? needs_retry : is_refused;
     node_ = shown->from;
     status_ = std::move(status->tree);
     job_runs_ = shown->tree.value("job", nlohmann::json{}).is_object();
@@ -99,10 +97,10 @@ private:
       }
     auto planned = ask_at({node_}, {"KV.TOPOLOGY", "PLAN", dump(difference_.changes)}, why_);
     if (!planned)
-      return why_.find(phrase::become_member) != std::string::npos || was_overtaken() ? needs_retry : is_refused;
+      return why_.contains(phrase::become_member) || was_overtaken() ? needs_retry : is_refused;
     if (!ask_at({node_}, commit_command(text_in(planned->tree, "id")), why_, commit_timeout)) {
-      changed_ = changed_ || why_.find(phrase::outcome_unknown) != std::string::npos;
-      return why_.find(phrase::force_epoch) != std::string::npos ? needs_force : needs_retry;
+      changed_ = changed_ || why_.contains(phrase::outcome_unknown);
+      return why_.contains(phrase::force_epoch) ? needs_force : needs_retry;
     }
     changed_ = true;
     why_ = "the change is committed but has not finished";

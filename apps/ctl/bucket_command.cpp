@@ -150,9 +150,8 @@ std::optional<agreed_change> change_at_once(const ctl_options& options, const st
     return std::nullopt;
   auto same_node = options; // Another one may have a plan of somebody else.
   same_node.where = {planned->from};
-  auto agreed = commit_at(same_node, text_in(planned->tree, "id"), [&] {
-    return planned = topology_order_at(same_node, {"PLAN", changes});
-  });
+  auto agreed = commit_at(same_node, text_in(planned->tree, "id"),
+                          [&] { return planned = topology_order_at(same_node, {"PLAN", changes}); });
   if (!agreed || !planned)
     return std::nullopt;
   auto epoch = number_in(agreed->tree, "epoch");

@@ -319,8 +319,7 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
   scrub->add_option("--partition", options->partition, "Only this partition");
   std::vector<CLI::Option*> orders;
   auto order = [&](const char* flag, const char* word, const char* what) {
-    auto* added = scrub->add_flag_callback(
-        flag, [options, word] { options->order = word; }, what);
+    auto* added = scrub->add_flag_callback(flag, [options, word] { options->order = word; }, what);
     for (auto* other : orders)
       added->excludes(other);
     orders.push_back(added);

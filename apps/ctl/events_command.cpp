@@ -35,7 +35,7 @@ int show_events(const ctl_options& options) {
   for (const auto& m : members_to_ask(status->tree)) {
     auto told = ask_at({m.name == text_in(status->tree, "node") ? status->from : m.where}, {"KV.EVENTS"}, why);
     if (!told) {
-      auto is_older = why.rfind("unknown command", 0) == 0;
+      auto is_older = why.starts_with("unknown command");
       gaps += harmless(
                   fmt::format("events of {} may be missing: {}", m.name, is_older ? "it runs an older release" : why)) +
               "\n";

@@ -122,12 +122,12 @@ std::optional<answer> plan_sharding_at(const address& node, const std::string& c
     std::string why;
     if (auto planned = ask_at({node}, {"KV.TOPOLOGY", "PLAN", changes}, why, commit_timeout))
       return planned;
-    if (why.find("changes[0].shard-bucket") != std::string::npos) { // This release has accepted the same text.
+    if (why.contains("changes[0].shard-bucket")) { // This release has accepted the same text.
       code = misused("the node that was asked runs an older release, which cannot choose the number of partitions "
                      "(allowed: the --address of an upgraded node, or no number)");
       return std::nullopt;
     }
-    if (why.find(phrase::members_change) == std::string::npos || std::chrono::steady_clock::now() > end) {
+    if (!why.contains(phrase::members_change) || std::chrono::steady_clock::now() > end) {
       code = failed(harmless(why));
       return std::nullopt;
     }

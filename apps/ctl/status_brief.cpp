@@ -29,8 +29,8 @@ json brief_members(std::vector<json> members) {
       m.erase(name);
   }
   auto heard = members;
-  erase_if(heard,
-           [](const json& m) { return text_in(m, "state").rfind("up", 0) != 0 || text_in(m, "release").empty(); });
+  std::erase_if(heard,
+                [](const json& m) { return !text_in(m, "state").starts_with("up") || text_in(m, "release").empty(); });
   for (const std::string name : {"zone", "weight", "message_version", "release"}) {
     const auto& known = name == "zone" || name == "weight" ? members : heard;
     if (all_of(known, [&](const json& m) { return m.value(name, json{}) == known.front().value(name, json{}); }))
@@ -184,7 +184,7 @@ json brief_status(json status) {
   for (auto& x : incidents)
     x.erase("damage");
   status["incidents"] = incidents;
-  erase_if(peers, [](const json& peer) { return !lags(peer); });
+  std::erase_if(peers, [](const json& peer) { return !lags(peer); });
   status["sync"] = peers;
   if (auto sessions = status.find("sessions");
       sessions != status.end() &&

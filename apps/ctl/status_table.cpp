@@ -79,8 +79,7 @@ size_t end_of_part(std::string_view line, size_t width) {
   for (size_t i = 1; i <= width; ++i) {
     is_quoted = is_quoted != (line[i - 1] == '`');
     if (line[i] == ' ' && line[i - 1] != ' ' && !is_quoted && i > width / 4)
-      (std::string_view{";:,."}.find(line[i - 1]) != std::string_view::npos || line.substr(i + 1, 1) == "(" ? clause
-                                                                                                            : word) = i;
+      (std::string_view{";:,."}.contains(line[i - 1]) || line.substr(i + 1, 1) == "(" ? clause : word) = i;
   }
   return clause != 0 ? clause : word != 0 ? word : width;
 }

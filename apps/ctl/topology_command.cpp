@@ -44,7 +44,7 @@ std::optional<answer> commit_at(const ctl_options& options, std::string plan, co
   for (std::string why;;) {
     if (auto told = ask_at(options.where, commit_command(plan), why, commit_timeout))
       return told;
-    auto says = [&why](const char* words) { return why.find(words) != std::string::npos; };
+    auto says = [&why](const char* words) { return why.contains(words); };
     auto in_time = std::chrono::steady_clock::now() <= end;
     if (plan_again && in_time &&
         (says("another change ") || says("nothing to commit"))) { // Primaries move, for example.
@@ -189,7 +189,7 @@ int change_job(const ctl_options& options, const char* word,
     if (auto told = ask_at(options.where, order, why, commit_timeout))
       return show_epoch(options, told, meaning(now->tree));
     // A job makes epochs of its own, for example when primaries move.
-    if (why.find("another change ") == std::string::npos || std::chrono::steady_clock::now() > end)
+    if (!why.contains("another change ") || std::chrono::steady_clock::now() > end)
       return failed(harmless(why));
   }
 }

@@ -27,7 +27,7 @@ result<std::vector<std::string>> collection_dumper::dump_small(const std::vector
     }
     if (!sent || !nodes_.finish() || !nodes_.pace(written) || interrupted())
       return fail(errc::shutting_down, nodes_.why());
-    erase_if(left, [](const auto& x) { return x.second.empty(); });
+    std::erase_if(left, [](const auto& x) { return x.second.empty(); });
   }
   // After a sharding, partition 0 lacks most keys. They would all be read one by one.
   if (bucket_.one_partition && !others.empty() && !nodes_.learn_partitions())

@@ -263,7 +263,7 @@ private:
   }
 
   bool dump_keys(bucket_scan& scan, std::vector<std::string> keys) {
-    erase_if(keys, [this](const std::string& key) { return rdb_ && !rdb_->is_new(key); });
+    std::erase_if(keys, [this](const std::string& key) { return rdb_ && !rdb_->is_new(key); });
     return key_dumper{nodes_, scan, [this](record&& x) { return put(std::move(x)); },
                       [this](const auto& key, const auto& why) { note_failure(key, why); }}
         .dump(std::move(keys));

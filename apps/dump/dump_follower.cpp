@@ -97,7 +97,7 @@ private:
           fmt::format("there is no bucket {} (there are: {})", config::quoted(o_.bucket), nodes_.bucket_names()));
     buckets_ = only != nullptr ? std::vector{*only} : nodes_.buckets();
     CREMA_CHECK(require_feeds(nodes_, buckets_, "--follow"));
-    erase_if(buckets_, [](const bucket_facts& b) { return !b.has_feed(); });
+    std::erase_if(buckets_, [](const bucket_facts& b) { return !b.has_feed(); });
     for (const auto& followed : place_.cursors)
       if (nodes_.find_bucket(followed.first) == nullptr) { // Its cursor stays, and fits no later bucket of that name.
         if (dropped_.insert(followed.first).second)
@@ -107,7 +107,7 @@ private:
                                 followed.first, how_to_begin_again()));
       }
     for (const auto& b : buckets_)
-      if (place_.cursors.count(b.name) == 0) {
+      if (!place_.cursors.contains(b.name)) {
         CREMA_TRY(auto first, read(b, "0", "0"));
         stored_.cursors[b.name] = place_.cursors[b.name] = std::move(first.cursor);
         if (pending_)
@@ -146,7 +146,7 @@ private:
       return lost();
     nodes_.learn(*status);
     CREMA_CHECK(choose_buckets());
-    return names() == before ? result<bool>{false} : store(stored_).map([] { return true; });
+    return names() == before ? result<bool>{false} : store(stored_).transform([] { return true; });
   }
 
   result<void> follow() {

@@ -45,12 +45,12 @@ constexpr std::array magic_numbers{
 std::optional<other_format> binary_format(std::string_view start) {
   constexpr size_t tar_magic_offset = 257;
   for (const auto& x : magic_numbers)
-    if (start.substr(0, x.bytes.size()) == x.bytes)
+    if (start.starts_with(x.bytes))
       return x.format;
   if (commands::rdb::has_file_header(start))
     return other_format{"an RDB file of Redis or Valkey, or an append-only file that begins with one"};
   if (start.size() > tar_magic_offset && start.substr(tar_magic_offset, 5) == "ustar" &&
-      start.substr(0, 101).find('\0') != std::string_view::npos && start.front() != '*')
+      start.substr(0, 101).contains('\0') && start.front() != '*')
     return other_format{"a tar archive", "tar -xOf {}"};
   if (start.size() >= 4 && start[0] != '\0' && start[1] == '\0' && start[3] == '\0')
     return other_format{"text in UTF-16", "iconv -f UTF-16LE -t UTF-8 {}"};
@@ -82,7 +82,7 @@ std::optional<other_format> table_format(const std::vector<std::string_view>& li
   if (any_of(lines, may_be_loadable) || gateway::resp::find_command(first_word) != nullptr)
     return std::nullopt;
   auto lines_with = [&lines](char separator) {
-    return count_if(lines, [separator](std::string_view x) { return x.find(separator) != std::string_view::npos; });
+    return count_if(lines, [separator](std::string_view x) { return x.contains(separator); });
   };
   auto commas = lines_with(','), semicolons = lines_with(';'), tabs = lines_with('\t');
   if (commas + semicolons + tabs == 0)
@@ -105,9 +105,9 @@ std::optional<other_format> text_format(std::string_view start) {
     return other_format{"a JSON array, and not one JSON object per line", "jq -c '.[]' {}"};
   if (first == "{")
     return other_format{"indented JSON, and not one JSON object per line", "jq -c . {}"};
-  if (first.substr(0, 5) == "file " && first.find(" seq ") != std::string_view::npos)
+  if (first.starts_with("file ") && first.contains(" seq "))
     return other_format{"the manifest of an append-only directory of Redis"};
-  if (lines.size() == 1 && first.find('\r') != std::string_view::npos && start.find('\n') == std::string_view::npos)
+  if (lines.size() == 1 && first.contains('\r') && !start.contains('\n'))
     return other_format{"text whose lines end with CR alone", "tr '\\r' '\\n' < {}"};
   return table_format(lines);
 }

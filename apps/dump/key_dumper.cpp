@@ -25,7 +25,7 @@ bool key_dumper::dump(std::vector<std::string> keys) {
   for (const auto& key : keys)
     requests.push_back({key, {{"KV.VERSION", key, "VALUES"}}});
   auto done = scan_.read(requests, [&](size_t i, std::vector<resp_reply>& replies) {
-    if (auto& told = replies.front(); told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
+    if (auto& told = replies.front(); told.is_error() && told.text.starts_with("WRONGTYPE"))
       collections.push_back(keys[i]);
     else
       write_values(keys[i], told);
@@ -72,9 +72,10 @@ void key_dumper::write_values(const std::string& key, resp_reply& told) {
   if (told.elements.empty()) // The key has just gone.
     return;
   record x{scan_.bucket().name, key, {}};
-  auto read = collection_export::is_whole(told)
-                  ? collection_export{nodes_, {}, key, told}.next().map([&x](auto part) { x.part = std::move(part); })
-                  : values_in_reply(told).map([&x](auto values) { x.values = std::move(values); });
+  auto read =
+      collection_export::is_whole(told)
+          ? collection_export{nodes_, {}, key, told}.next().transform([&x](auto part) { x.part = std::move(part); })
+          : values_in_reply(told).transform([&x](auto values) { x.values = std::move(values); });
   if (read)
     put(std::move(x));
   else

@@ -57,7 +57,7 @@ public:
     constexpr size_t remembered_max = 1'000'000;
     if (x.begins()) {
       auto hash = std::hash<std::string>{}(bucket + " " + std::string{x.key});
-      is_repeated_ = hashes_.size() < remembered_max ? !hashes_.insert(hash).second : hashes_.count(hash) > 0;
+      is_repeated_ = hashes_.size() < remembered_max ? !hashes_.insert(hash).second : hashes_.contains(hash);
     }
     return is_repeated_;
   }
@@ -267,7 +267,7 @@ private:
     if (x.what != record::kind::state)
       return x.what == record::kind::checkpoint ? take_checkpoint() : remove(number, x);
     auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
-    erase_if(x.values, is_over);
+    std::erase_if(x.values, is_over);
     auto has_expired = x.values.empty() && !x.part;
     expired_ += has_expired ? 1 : 0;
     if (has_expired && !reader_.was_command())

@@ -48,7 +48,7 @@ result<bool> load_input::read_more() {
 result<void> load_input::open(const load_arguments& given, bool skips_start) {
   const auto& file = name_ = given.file;
   fd_ = file == "-" ? STDIN_FILENO : ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
-  struct stat found {};
+  struct stat found{};
   if (fd_ < 0 || ::fstat(fd_, &found) != 0)
     return fail("cannot open " + file + ": " + std::strerror(errno));
   if (S_ISDIR(found.st_mode))
@@ -57,7 +57,7 @@ result<void> load_input::open(const load_arguments& given, bool skips_start) {
   for (auto has_more = ::isatty(fd_) == 0; has_more && !is_enough_to_recognise(start_);) {
     CREMA_TRY(has_more, read_more());
   }
-  if (start_.rfind(byte_order_mark, 0) == 0)
+  if (start_.starts_with(byte_order_mark))
     start_.erase(0, byte_order_mark.size());
   if (auto refusal = describe_binary_format(start_, given))
     return fail(*refusal);

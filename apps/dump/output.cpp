@@ -18,7 +18,7 @@ namespace {
 constexpr size_t buffer_bytes_max = size_t{1} << 20;
 
 uint64_t size_of(int fd) {
-  struct stat found {};
+  struct stat found{};
   return ::fstat(fd, &found) == 0 ? static_cast<uint64_t>(found.st_size) : 0;
 }
 
@@ -43,7 +43,7 @@ bool dump_output::open(const std::string& file, bool append, bool lines) {
       return fail("open");
     ours_ = true;
   }
-  struct stat found {};
+  struct stat found{};
   regular_ = ::fstat(fd_, &found) == 0 && S_ISREG(found.st_mode);
   holds_newline_ = lines && !regular_;
   if (ours_ && regular_ && append && lines && !cut_off_half_line())
@@ -150,7 +150,7 @@ bool dump_output::rewind_to(uint64_t bytes) {
 }
 
 uint64_t dump_output::taken_bytes() const {
-  struct stat found {};
+  struct stat found{};
   int waiting = 0;
   auto is_pipe = ::fstat(fd_, &found) == 0 && S_ISFIFO(found.st_mode) && ::ioctl(fd_, FIONREAD, &waiting) == 0;
   return kept_bytes_ - std::min<uint64_t>(kept_bytes_, is_pipe ? static_cast<uint64_t>(waiting) : 0);

@@ -90,11 +90,11 @@ bool record_reader::is_skipped(const std::variant<record, std::string>& read) co
 
 void record_reader::read_frame_of(std::string_view line) {
   auto space = line.substr(line.find_last_not_of(" \t\r") + 1);
-  if (space.rfind(json_frame.begin, 0) == 0) {
+  if (space.starts_with(json_frame.begin)) {
     begin_frame();
     space.remove_prefix(json_frame.begin.size());
   }
-  is_in_frame_ = is_in_frame_ && space.rfind(json_frame.end, 0) != 0;
+  is_in_frame_ = is_in_frame_ && !space.starts_with(json_frame.end);
 }
 
 /// The parser would pass over the frame. @pre A command begins here.
@@ -102,7 +102,7 @@ void record_reader::read_frame_of_commands() {
   auto skips = [this](std::string_view bytes) {
     while (rest().size() < bytes.size() && fill()) {
     }
-    auto is_next = rest().substr(0, bytes.size()) == bytes;
+    auto is_next = rest().starts_with(bytes);
     at_ += is_next ? bytes.size() : 0;
     return is_next;
   };
@@ -139,9 +139,8 @@ std::optional<record_reader::entry> record_reader::next_line() {
     if (too_long)
       return entry{number_, "longer than " + std::to_string(json_line_bytes_max) + " bytes"};
     read_frame_of(line);
-    auto is_unwanted = (number_ <= skip_ && !on_skipped_) ||
-                       (skips_json_strings_ && line.find("\"commands\"") == std::string_view::npos);
-    if (is_unwanted && line.substr(0, 1) == "{")
+    auto is_unwanted = (number_ <= skip_ && !on_skipped_) || (skips_json_strings_ && !line.contains("\"commands\""));
+    if (is_unwanted && line.starts_with("{"))
       continue;
     auto read = read_line(line);
     if (!read || is_skipped(*read))
@@ -156,7 +155,7 @@ std::optional<record_reader::entry> record_reader::next_line() {
 /// @returns nothing if there is nothing to load in it.
 std::optional<std::variant<record, std::string>> record_reader::read_line(std::string_view line) {
   was_command_ = false;
-  if (line.substr(0, byte_order_mark.size()) == byte_order_mark) // Files have been concatenated.
+  if (line.starts_with(byte_order_mark)) // Files have been concatenated.
     line.remove_prefix(byte_order_mark.size());
   auto begin = line.find_first_not_of(" \t\r");
   if (begin == std::string_view::npos)

@@ -127,7 +127,7 @@ std::string syntax_error(const std::vector<config::problem>& problems) {
     return "no JSON object";
   const auto& first = problems.front();
   auto why = first.path.empty() ? first.what : first.path + " " + first.what;
-  if (why.rfind("line 1, ", 0) == 0)
+  if (why.starts_with("line 1, "))
     why.erase(0, 8);
   return why.size() <= bytes_max ? why : why.substr(0, bytes_max) + "...";
 }

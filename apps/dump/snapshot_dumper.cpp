@@ -83,7 +83,7 @@ result<snapshot_dumper::outcome> snapshot_dumper::dump(snapshot_scan& scan) {
   while (scan.has_more()) {
     auto reads_few = match_ != "*" || passed.keys + snapshot_scan::page_keys_max < before.keys;
     CREMA_TRY(auto page, scan.next(reads_few ? snapshot_scan::page_keys_max : nodes_.page_keys()));
-    erase_if(page, is_unwanted);
+    std::erase_if(page, is_unwanted);
     auto first_new = page.begin();
     while (first_new != page.end() && passed.keys < before.keys)
       passed.add(*first_new++);
@@ -92,7 +92,7 @@ result<snapshot_dumper::outcome> snapshot_dumper::dump(snapshot_scan& scan) {
     std::vector<std::string> keys;
     std::transform(first_new, page.end(), std::back_inserter(keys), [](const auto& x) { return x.key; });
     auto read = scan.read(keys, [&](size_t i, resp_reply& item) {
-      return write_key(scan, keys[i], item).map([&] { written_.add(*first_new++); });
+      return write_key(scan, keys[i], item).transform([&] { written_.add(*first_new++); });
     });
     if (!out_.end_page(written_.cursor())) // Also after a failure, because a pipe cannot take keys back.
       return output_has_failed();

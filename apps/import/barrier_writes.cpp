@@ -56,7 +56,7 @@ result<void> load_library(batch_writer& writer, const std::string& code) {
 }
 
 result<void> delete_library(batch_writer& writer, const std::string& name) {
-  if (writer.state().libraries.count(name) == 0)
+  if (!writer.state().libraries.contains(name))
     return {};
   auto deleted = writer.target().ask(nullptr, {{"FUNCTION", "DELETE", name}});
   if (!deleted && deleted.error().text != "Library not found")

@@ -55,7 +55,7 @@ result<bool> batch_writer::resume(const std::string& source) {
       state_ = std::move(*found);
   }
   for (auto x = state_.dbs.begin(); x != state_.dbs.end();) {
-    auto is_lost = marked_.count(x->first) == 0; // Somebody has flushed the bucket, so the import must begin again.
+    auto is_lost = !marked_.contains(x->first); // Somebody has flushed the bucket, so the import must begin again.
     x = is_lost ? state_.dbs.erase(x) : std::next(x);
     if (is_lost)
       state_.streams.clear();
@@ -89,7 +89,7 @@ result<void> batch_writer::check_claim(const bucket_facts& bucket, uint64_t sour
   CREMA_TRY(auto marker, target_.read_marker(bucket));
   if (options_.flush)
     return {};
-  if (!marker.empty() && marked_.count(bucket.db) == 0)
+  if (!marker.empty() && !marked_.contains(bucket.db))
     return fail(fmt::format("bucket {} holds an unfinished import of {}: run that command again, keep its keys with "
                             "'crema import --finish', or delete them with --flush",
                             bucket.name, checkpoint::decode(marker).value_or(checkpoint{}).source));
@@ -104,7 +104,7 @@ result<void> batch_writer::check_claim(const bucket_facts& bucket, uint64_t sour
 
 result<void> batch_writer::claim(const bucket_facts& bucket, uint64_t source_db) {
   CREMA_CHECK(check_claim(bucket, source_db));
-  if (state_.dbs.count(bucket.db) > 0)
+  if (state_.dbs.contains(bucket.db))
     return {};
   marked_.insert(bucket.db);
   if (options_.flush)
@@ -177,7 +177,7 @@ result<void> batch_writer::commit() {
       now.position = reached_;
       now.selected_db = reached_db_;
     }
-    erase_if(now.ahead, [&](const auto& one) { return one.second <= now.position; });
+    std::erase_if(now.ahead, [&](const auto& one) { return one.second <= now.position; });
     CREMA_CHECK(begin(*x.bucket, x.commands));
   }
   return {};

@@ -40,7 +40,7 @@ result<byte_file> byte_file::open(const std::string& path, const std::string& sp
   if (path == "-")
     return copy_of_pipe(STDIN_FILENO, "standard input", spool_dir);
   auto opened = std::make_shared<storage::descriptor>(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  struct stat found {};
+  struct stat found{};
   if (!opened->valid() || ::fstat(opened->get(), &found) != 0)
     return file_error("open " + path);
   if (!S_ISREG(found.st_mode))

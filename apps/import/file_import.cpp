@@ -25,7 +25,7 @@ result<void> begin_anew(batch_writer& writer, bool has_tombstone) {
 /// An interrupted run may have left the temporary keys of staged_collection.hpp. With --merge they could belong to
 /// another program, and are left to expire.
 result<void> delete_staged_keys(batch_writer& writer) {
-  auto is_staged = [](const std::string& key) { return key.rfind("crema:partial:{", 0) == 0; };
+  auto is_staged = [](const std::string& key) { return key.starts_with("crema:partial:{"); };
   for (const auto* bucket : writer.claimed())
     if (bucket->strong && !writer.target().has_transactions(*bucket) && !writer.options().merge)
       CREMA_CHECK(writer.delete_keys(*bucket, is_staged));
@@ -50,7 +50,7 @@ result<void> replay_files(const std::vector<byte_file>& files, const survey& fou
       player.limit_flushes_to(flushed[file.shard]);
     const auto& options = writer.options();
     file_source start{file};
-    CREMA_TRY(auto is_rdb, start.peek().map(commands::rdb::has_file_header));
+    CREMA_TRY(auto is_rdb, start.peek().transform(commands::rdb::has_file_header));
     auto tiers = is_rdb && options.coldest_first ? tiers_of(found.heats()) : std::vector<heat_tier>(1);
     for (size_t i = 0; i + 1 < tiers.size(); ++i) {
       file_source in{file};

@@ -201,10 +201,10 @@ struct payload_handler final : source_handler {
 
 std::string flaw_of_key(const std::string& key) {
   constexpr std::string_view reserved_prefix = "\xff\xfe\xc0page\xf5"; // See docs/reference/differences.md.
-  return key.empty()                                               ? "an empty name"
-         : key.size() > key_bytes_max                              ? "a name of more than 64 KiB"
-         : key == marker_key || key.rfind(reserved_prefix, 0) == 0 ? "a name that crema reserves"
-                                                                   : "";
+  return key.empty()                                             ? "an empty name"
+         : key.size() > key_bytes_max                            ? "a name of more than 64 KiB"
+         : key == marker_key || key.starts_with(reserved_prefix) ? "a name that crema reserves"
+                                                                 : "";
 }
 
 result<void> read_rdb(rdb::source& in, source_handler& out, const std::function<result<void>()>& after_part) {

@@ -115,7 +115,7 @@ private:
     for (const auto* bucket : remains)
       CREMA_CHECK(writer_.wipe(*bucket, is_whole ? "" : slots));
     for (const auto& name : std::set<std::string>{state.libraries})
-      if (is_whole && found.libraries().count(name) == 0)
+      if (is_whole && !found.libraries().contains(name))
         CREMA_CHECK(delete_library(writer_, name));
     state.earliest_expiry = is_whole ? 0 : state.earliest_expiry;
     state.hold_ms = std::max(state.hold_ms, found.keys() / keys_per_hold_ms);

@@ -224,7 +224,7 @@ public:
     command_words fields;
     for (size_t i = 0; i < x.items.size(); i += 2)
       fields.push_back(x.items[i]);
-    auto keeps_deadlines = x.options.count("keepttl") > 0;
+    auto keeps_deadlines = x.options.contains("keepttl");
     if (keeps_deadlines)
       x.items.insert(x.items.begin(), {"KEEPTTL", "FIELDS", std::to_string(fields.size())});
     CREMA_TRY(auto effect, on_items(keeps_deadlines ? "HSETEX" : "HSET", key, x));

@@ -98,7 +98,7 @@ result<std::vector<resp_reply>> marked_target::ask(const bucket_facts* bucket,
     const auto* error = first_error_in(*replies);
     if (error == nullptr)
       return std::move(*replies);
-    if (error->text.find(phrase::not_primary) == std::string::npos || std::chrono::steady_clock::now() > deadline)
+    if (!error->text.contains(phrase::not_primary) || std::chrono::steady_clock::now() > deadline)
       return fail(without_code(error->text));
   }
 }
@@ -167,7 +167,7 @@ result<void> marked_target::write_collection(const bucket_facts& bucket, key_par
   };
   CREMA_CHECK(check_room(bucket, footprint_of(part.incoming()).most));
   if (!collections_->write(bucket.name, part.key, std::move(part.content), report))
-    return failures_.empty() ? lost() : fail(lost().value().why, failures_.back());
+    return failures_.empty() ? lost() : fail(lost().error().why, failures_.back());
   return {};
 }
 
@@ -245,7 +245,7 @@ result<void> marked_target::await_transaction() {
       break;
     }
     const auto* error = first_error_in(x.replies);
-    if (error != nullptr && error->text.rfind("TOOBIG", 0) == 0)
+    if (error != nullptr && error->text.starts_with("TOOBIG"))
       return fail(errc::too_big, error->text);
     auto is_late = std::chrono::steady_clock::now() > deadline;
     if (error != nullptr && (error != &x.replies.back() || is_late))

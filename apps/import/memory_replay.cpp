@@ -110,8 +110,8 @@ public:
 private:
   result<void> on_part(key_part&& part) override {
     auto db = part.db, expires_at = part.content.expires_at;
-    if (log_.keys.count(part.key) == 0) {
-      auto is_flushed = log_.flushed.count(db) > 0 || log_.flushed.count(std::nullopt) > 0;
+    if (!log_.keys.contains(part.key)) {
+      auto is_flushed = log_.flushed.contains(db) || log_.flushed.contains(std::nullopt);
       return is_flushed ? result<void>{} : out_.on_part(std::move(part));
     }
     for (const auto& command : commands_for_part(std::move(part), expires_at))

@@ -39,7 +39,7 @@ int64_t snapshot_time_s(const std::string& dump) {
 bool is_later_than_log(const std::string& dump, const std::filesystem::path& log) {
   auto taken_s = snapshot_time_s(dump);
   auto is_older = [taken_s](const std::filesystem::path& file) {
-    struct stat facts {};
+    struct stat facts{};
     return ::stat(file.c_str(), &facts) == 0 && facts.st_mtime < taken_s;
   };
   if (is_older(dump)) // The times of the files are made up.

@@ -32,7 +32,7 @@ result<void> receive_snapshot(socket_source& in, byte_file& file) {
     return {};
   }
   constexpr std::string_view diskless = "$EOF:";
-  if (head.rfind(diskless, 0) != 0 || head.size() == diskless.size())
+  if (!head.starts_with(diskless) || head.size() == diskless.size())
     return fail("the source sends no snapshot: " + head);
   auto mark = head.substr(diskless.size());
   for (std::string tail; tail != mark;) { // Nothing follows the mark until the replica has acknowledged it.
@@ -49,7 +49,7 @@ result<void> receive_snapshot(socket_source& in, byte_file& file) {
 /// Tells a passing state of the server from a rule against replication.
 unexpected refusal_of_source(const std::string& error) {
   for (const auto* code : {"NOMASTERLINK", "LOADING", "BUSY", "MASTERDOWN", "ERR BGSAVE", "ERR max number"})
-    if (error.rfind(code, 0) == 0)
+    if (error.starts_with(code))
       return fail(without_code(error));
   return fail(errc::removed, without_code(error.substr(0, error.find(", with args"))));
 }

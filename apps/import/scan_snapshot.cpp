@@ -37,7 +37,8 @@ public:
     out_ += static_cast<char>(rdb::code::end);
     rdb::append_little_endian(out_, 0, sizeof(uint64_t)); // No checksum.
     CREMA_CHECK(file_.append(out_));
-    auto header = fmt::format(version_ >= rdb::valkey_version_min ? "VALKEY{:03}" : "REDIS{:04}", version_);
+    auto header = version_ >= rdb::valkey_version_min ? fmt::format("VALKEY{:03}", version_)
+                                                      : fmt::format("REDIS{:04}", version_);
     CREMA_CHECK(file_.write_at(0, header));
     return file_;
   }
@@ -58,7 +59,7 @@ private:
     CREMA_TRY(auto dump, call({"FUNCTION", "DUMP"}, true));
     if (!dump.is_error() && dump.text.size() >= footer_bytes)
       out_.append(dump.text, 0, dump.text.size() - footer_bytes);
-    else if (dump.text.rfind("ERR unknown", 0) != 0 || has_absolute_expiry_) // Older servers have no functions.
+    else if (!dump.text.starts_with("ERR unknown") || has_absolute_expiry_) // Older servers have no functions.
       remark("the source refuses FUNCTION DUMP, so its function libraries are not seen");
     return {};
   }
@@ -70,7 +71,7 @@ private:
     for (uint64_t db = 0; db < dbs_max; ++db) {
       CREMA_TRY(auto selected, call({"SELECT", std::to_string(db)}, true));
       if (selected.is_error() && db > 0) {
-        if (selected.text.rfind("NOPERM", 0) == 0)
+        if (selected.text.starts_with("NOPERM"))
           remark("the source refuses SELECT, so only db 0 is seen");
         break;
       }

@@ -12,7 +12,7 @@ namespace {
 
 /// The bytes of a HyperLogLog also depend on its history, and hold a cached count.
 std::string without_sketch_history(std::string value) {
-  if (value.rfind("HYLL", 0) != 0)
+  if (!value.starts_with("HYLL"))
     return value;
   commands::hyperloglog_sketch sketch;
   return sketch.merge(value) ? sketch.encode() : value;

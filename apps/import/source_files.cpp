@@ -50,7 +50,7 @@ result<bool> is_only_an_rdb(const byte_file& file, uint64_t offset) {
   if (commands::rdb::has_file_header(rest) ||
       commands::rdb::has_file_header(rest.substr(std::min(mark_bytes, rest.size()))))
     return fail(fmt::format("a second RDB begins at offset {} (allowed: each file as an argument of its own)", offset));
-  return rest.size() == file.size - offset && rest.find("\r\n") == std::string_view::npos;
+  return rest.size() == file.size - offset && !rest.contains("\r\n");
 }
 
 } // namespace

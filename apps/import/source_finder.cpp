@@ -37,7 +37,7 @@ result<std::vector<byte_file>> open_manifest(const fs::path& manifest, const std
     for (std::string name, value; words >> name >> std::quoted(value);)
       fields[name] = value;
     const auto &name = fields["file"], &type = fields["type"];
-    if (name.empty() || name.find('/') != std::string::npos || (type != "b" && type != "i" && type != "h") ||
+    if (name.empty() || name.contains('/') || (type != "b" && type != "i" && type != "h") ||
         (type == "b" && std::exchange(has_base, true)))
       return fail(fmt::format("{} has an invalid line: {}", manifest.string(), config::quoted(*line)));
     if (type == "h")
@@ -56,7 +56,7 @@ result<std::set<fs::path>> entries_of(const fs::path& directory) {
   std::error_code error;
   for (fs::directory_iterator at{directory, error}, end; !error && at != end; at.increment(error))
     if (auto name = at->path().filename().string();
-        name[0] != '.' && name.rfind("temp-", 0) != 0 && name != "lost+found" && name != "__MACOSX")
+        name[0] != '.' && !name.starts_with("temp-") && name != "lost+found" && name != "__MACOSX")
       found.insert(at->path());
   if (error)
     return fail("cannot read " + directory.string() + ": " + error.message());
@@ -160,10 +160,10 @@ private:
       }
     }
     by_kind.erase("");
-    if (by_kind.count(".manifest") > 0)
+    if (by_kind.contains(".manifest"))
       return by_kind[".manifest"];
     // A dump beside append-only files with other names may be older than they are.
-    auto may_be_stale = kind_by_name(usual.loaded) == ".rdb" && usual.ignored.empty() && by_kind.count(".aof") > 0;
+    auto may_be_stale = kind_by_name(usual.loaded) == ".rdb" && usual.ignored.empty() && by_kind.contains(".aof");
     if (!usual.loaded.empty() && !may_be_stale) {
       for (const auto& [kind, paths] : by_kind)
         for (const auto& path : paths)

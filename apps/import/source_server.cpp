@@ -21,7 +21,7 @@ std::vector<bool> slots_in(const std::string& slots) {
 }
 
 bool is_forbidden(const resp_reply& reply) {
-  return reply.text.rfind("NOPERM", 0) == 0 || reply.text.rfind("ERR unknown", 0) == 0;
+  return reply.text.starts_with("NOPERM") || reply.text.starts_with("ERR unknown");
 }
 
 /// A line is "ID HOST:PORT@BUS FLAGS MASTER PING PONG EPOCH LINK SLOTS...". A moving slot stands in brackets.
@@ -36,12 +36,12 @@ result<std::vector<master>> masters_known_to(resp_client& node) {
     if (fields.size() <= first_slot_field)
       continue;
     std::string slots{line.substr(static_cast<size_t>(fields[first_slot_field].data() - line.data()))};
-    if (slots.find('[') != std::string::npos)
+    if (slots.contains('['))
       return fail(errc::busy, "slots are moving between the masters of the source: import it after the resharding");
     auto where = fields[1].substr(0, fields[1].find('@'));
     std::string host{where.substr(0, where.rfind(':'))};
     auto port = protocol::parse_whole<uint16_t>(where.substr(where.rfind(':') + 1)).value_or(0);
-    auto is_asked = host.empty() || fields[2].find("myself") != std::string_view::npos;
+    auto is_asked = host.empty() || fields[2].contains("myself");
     masters.push_back({is_asked ? node.where() : address{host, port}, std::move(slots)});
   }
   if (masters.empty())
@@ -65,12 +65,12 @@ result<source_server> source_server::find(const redis_url& url, const tls::files
   auto probe = client->call({"PEXPIRETIME", "crema:probe"});
   if (!info || !probe)
     return fail(client->error() + (url.tls ? "" : " (a source with TLS needs rediss://)"));
-  if (info->text.rfind("NOAUTH", 0) == 0)
+  if (info->text.starts_with("NOAUTH"))
     return fail("the source needs a password: put it into CREMA_SOURCE_PASSWORD, or use redis://[USER]:PASSWORD@HOST");
-  if (info->text.rfind("DENIED", 0) == 0)
+  if (info->text.starts_with("DENIED"))
     return fail("the source refuses the connection: " + info->text);
-  x.has_absolute_expiry_ = !probe->is_error() || probe->text.rfind("MOVED", 0) == 0;
-  x.is_before_redis_7_ = probe->text.rfind("ERR unknown", 0) == 0;
+  x.has_absolute_expiry_ = !probe->is_error() || probe->text.starts_with("MOVED");
+  x.is_before_redis_7_ = probe->text.starts_with("ERR unknown");
   auto mode = info_field(info->text, "redis_mode") + info_field(info->text, "server_mode");
   if (mode == "sentinel")
     return fail("the source is a Sentinel: name its master, which SENTINEL GET-MASTER-ADDR-BY-NAME returns");
@@ -80,7 +80,7 @@ result<source_server> source_server::find(const redis_url& url, const tls::files
   auto masters = masters_known_to(*client); // If INFO is forbidden, only this tells whether the source is a cluster.
   if (masters)
     x.masters_ = std::move(*masters);
-  else if (mode == "cluster" || masters.error().why == errc::busy || probe->text.rfind("MOVED", 0) == 0)
+  else if (mode == "cluster" || masters.error().why == errc::busy || probe->text.starts_with("MOVED"))
     return unexpected{masters.error()};
   return x;
 }
@@ -95,7 +95,7 @@ result<std::unique_ptr<resp_client>> source_server::connect(const address& where
   if (!reply)
     return fail("the source: " + client->error() + (url_.tls ? "" : " (a source with TLS needs rediss://)"));
   for (const auto* refusal : {"DENIED", "ERR max number of clients", "ERR this node takes clients by TLS only"})
-    if (reply->text.rfind(refusal, 0) == 0)
+    if (reply->text.starts_with(refusal))
       return fail("the source refuses the connection: " + without_code(reply->text));
   if (reply->is_error()) // A server without AUTH would repeat the password in its error.
     return fail("the source " + to_string(where) + " does not take the user and password");

@@ -170,7 +170,7 @@ result<void> survey::check_libraries(batch_writer& writer) const {
     return {};
   CREMA_TRY(auto present, writer.target().libraries());
   for (const auto& [name, code] : libraries_)
-    if (present.count(name) > 0 && present[name] != code && writer.state().libraries.count(name) == 0)
+    if (present.contains(name) && present[name] != code && !writer.state().libraries.contains(name))
       return fail(
           fmt::format("the cluster has another function library {}: delete it, or replace it with --flush", name));
   return {};

@@ -64,7 +64,7 @@ uncertainty of_sort(const command_words& command) {
   }
   if (patterns.size() > 1)
     return {"more than one BY"};
-  if (!is_alphabetical || patterns.empty() || patterns[0].find('*') == std::string::npos)
+  if (!is_alphabetical || patterns.empty() || !patterns[0].contains('*'))
     return {};
   return {"ALPHA with BY on elements of equal weight",
           {{"SORT_RO", command[1], "ALPHA", "BY", patterns[0], "GET", patterns[0], "GET", "#"}},

@@ -147,10 +147,10 @@ private:
     for (size_t i = 0; i < x.probes.size() && !is_over(x.expires_at); ++i) {
       const auto& reply = replies[i + 1];
       if (reply.is_error() && x.probes[i].may_be_refused &&
-          (reply.text.rfind("NOPERM", 0) == 0 || reply.text.rfind("ERR", 0) == 0))
+          (reply.text.starts_with("NOPERM") || reply.text.starts_with("ERR")))
         continue;
       if (reply.is_error())
-        return reply.text.rfind("WRONGTYPE", 0) == 0 ? "the type differs" : without_code(reply.text);
+        return reply.text.starts_with("WRONGTYPE") ? "the type differs" : without_code(reply.text);
       if (!x.probes[i].matches(reply))
         return x.probes[i].difference;
     }

@@ -75,8 +75,7 @@ int check_settings_file(const std::string& file) {
   auto config = serving::load_settings_file(file);
   if (!config)
     return misused(config.error().text);
-  if (std::string why; config->tls && config->tls->is_on() &&
-                       config->tls->authority.find("{node}") == std::string::npos &&
+  if (std::string why; config->tls && config->tls->is_on() && !config->tls->authority.contains("{node}") &&
                        !tls::read_certificate(tls::files_of(*config, "").authority, why))
     return misused(fmt::format("{}: tls.authority: {}; `crema tls init` makes one", file, why));
   std::cout << file
@@ -90,12 +89,12 @@ bool is_json_file(const std::string& file) {
   auto first = text.find_first_not_of(" \t\r\n\xef\xbb\xbf");
   if (first == std::string::npos)
     return std::filesystem::path{file}.extension() != ".conf";
-  return std::string_view{"{[/"}.find(text[first]) != std::string_view::npos;
+  return std::string_view{"{[/"}.contains(text[first]);
 }
 
 /// @param words the file, if there is one, and options of `crema serve`.
 int config_check(config_options options, std::vector<std::string> words) {
-  if (!words.empty() && words.front().rfind('-', 0) != 0) {
+  if (!words.empty() && !words.front().starts_with('-')) {
     options.config = words.front();
     words.erase(words.begin());
   }

@@ -26,7 +26,7 @@ constexpr const char* damage_guide = "docs/guide/troubleshooting.md, \"A damaged
 
 void restart_node(spdlog::logger& log) {
   log.flush();
-  log.critical("{}", start_program_again().value().text);
+  log.critical("{}", start_program_again().error().text);
 }
 
 std::vector<peer_reply> ask_all_peers(inquiry& asking, const std::vector<config::address>& peers,
@@ -60,16 +60,16 @@ public:
     do {
       CREMA_TRY(auto files, storage::measure_damaged_files(me_.data_dir));
       if (files.has_database && !files.has_copy && reads_again())
-        return clear_suspicion().map([] { return true; });
+        return clear_suspicion().transform([] { return true; });
       auto decision = decide(asking, files);
       if (peers_.empty() && !has_patience())
         return fail(fmt::format("no other node has its data. Restore {} from a copy, or set storage.on_damage to "
                                 "\"salvage\" to read what is intact, or start empty with `crema rebuild --force` ({})",
                                 me_.data_dir, damage_guide));
       if (decision.what == repair_kind::copy && copy_sound_data(files))
-        return history_.note_repair(false, false).map([] { return true; });
+        return history_.note_repair(false, false).transform([] { return true; });
       if (decision.what > repair_kind::copy)
-        return give_up_files(decision.what, files, lock).map([] { return true; });
+        return give_up_files(decision.what, files, lock).transform([] { return true; });
       if (decision.what == repair_kind::wait && std::exchange(obstacle_, decision.obstacle) != decision.obstacle)
         self_.log->error("this node stays out because {} ({})", obstacle_, damage_guide);
     } while (!is_stopped_ && wait_for_signal(self_.signals, inquiry_interval) == 0);

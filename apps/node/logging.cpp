@@ -46,7 +46,7 @@ protected:
 
 private:
   std::pair<dev_t, ino_t> identity() const {
-    struct stat found {};
+    struct stat found{};
     return ::stat(path_.c_str(), &found) == 0 ? std::pair{found.st_dev, found.st_ino} : std::pair<dev_t, ino_t>{};
   }
 

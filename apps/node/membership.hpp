@@ -12,7 +12,7 @@ namespace crema::cli {
 struct membership {
   std::set<std::string> names;
 
-  bool has(const std::string& node) const { return names.count(node) > 0; }
+  bool has(const std::string& node) const { return names.contains(node); }
   /// One line about a node that is no member (any more).
   /// @param runs and then waits to become one.
   std::string explain(const std::string& node, bool runs = false) const;

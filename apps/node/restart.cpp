@@ -26,7 +26,7 @@ const int parent_death_signal = [] {
 
 /// A second start would find such a file empty or closed, and might run without its settings.
 bool names_inherited_file(const std::string& word) {
-  auto has = [&word](const char* text) { return word.find(text) != std::string::npos; };
+  auto has = [&word](const char* text) { return word.contains(text); };
   return word == "-" || has("/dev/stdin") || has("/dev/fd/") || has("/proc/self/fd/");
 }
 

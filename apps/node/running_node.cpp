@@ -341,7 +341,7 @@ result<int> running_node::prepare_and_listen() {
 }
 
 node_hooks::node_view running_node::view_for_hooks(std::set<peer_call> calls) const {
-  auto is_up = [this, up = facts_->members_up()](node_id x) { return up.count(env_->name_of(x)) > 0; };
+  auto is_up = [this, up = facts_->members_up()](node_id x) { return up.contains(env_->name_of(x)); };
   auto board = env_->shared->condition.get();
   return {ring_.get(), env_->origin, is_up, board.directories, board.rejecting, std::move(calls), board.stall};
 }
@@ -380,7 +380,7 @@ result<int> running_node::load_data() {
     cli::interrupt();
     return signal;
   }
-  return loaded.get().map([] { return 0; });
+  return loaded.get().transform([] { return 0; });
 }
 
 result<void> running_node::listen_for_clients() {

@@ -34,7 +34,7 @@ std::set<std::string> redis_files_in(const std::string& dir, bool with_append_di
         kind == ".manifest" ? inner_kind == ".aof" : with_append_directories && (kind == ".rdb" || kind == ".aof");
     if (std::error_code unused; is_data && at->is_regular_file(unused))
       found.insert(at->path().string());
-    else if (with_append_directories && at->path().filename().string().find("append") != std::string::npos)
+    else if (with_append_directories && at->path().filename().string().contains("append"))
       found.merge(redis_files_in(at->path().string(), false));
   }
   return found;
@@ -77,7 +77,7 @@ result<void> compare_file(const std::string& path, bool is_dump, const data_orig
   if (std::any_of(before.files.begin(), before.files.end(), is_same))
     return {};
   auto what = fmt::format("{} has {} since the last start of this node", path,
-                          before.files.count(path) > 0 ? "changed" : "appeared");
+                          before.files.contains(path) ? "changed" : "appeared");
   if (auto seen = glance_at_file(path); seen.has_data && !(is_dump && seen.is_export))
     return fail(what + ", so Redis may have newer data than crema. " + choice_of_data(path, dir));
   warnings.push_back(what + ", and is not loaded: the node serves its own data");
@@ -126,7 +126,7 @@ result<std::vector<std::string>> check_other_directories(const serve_options& op
   auto may_be_meant = [is_new](importer::source_glance x) { return x.has_data && (is_new || !x.is_export); };
   for (const auto& root : roots)
     for (const auto& path : redis_files_in(root))
-      if (selected.count(path) == 0 && may_be_meant(glance_at_file(path)))
+      if (!selected.contains(path) && may_be_meant(glance_at_file(path)))
         warnings.push_back(path + " is not loaded, because dir, dbfilename and appendfilename do not select it");
   return warnings;
 }

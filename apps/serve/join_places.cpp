@@ -68,7 +68,7 @@ peer_reply ask_place(inquiry& asking, const serve_options& options, const join_p
 std::vector<join_place> listed_places(const serve_options& options, const std::vector<config::address>& entries,
                                       const config::address& advertised) {
   using kind = join_place::kind;
-  auto has_ipv6 = advertised.host.find(':') != std::string::npos;
+  auto has_ipv6 = advertised.host.contains(':');
   std::vector<join_place> places;
   for (const auto& entry : entries) {
     auto label = config::to_string(entry);
@@ -80,7 +80,7 @@ std::vector<join_place> listed_places(const serve_options& options, const std::v
     if (hosts.empty())
       places.push_back({kind::unresolved, entry, label, {}});
     // With --nodes every address is a node that must answer, so a name with both kinds must not count each node twice.
-    auto is_other_kind = [has_ipv6](const std::string& x) { return (x.find(':') != std::string::npos) != has_ipv6; };
+    auto is_other_kind = [has_ipv6](const std::string& x) { return (x.contains(':')) != has_ipv6; };
     if (options.founders > 0 && !std::all_of(hosts.begin(), hosts.end(), is_other_kind))
       hosts.erase(std::remove_if(hosts.begin(), hosts.end(), is_other_kind), hosts.end());
     for (const auto& host : hosts) {

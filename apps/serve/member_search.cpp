@@ -33,10 +33,10 @@ node_hooks::addresses member_search::poll(const node_hooks::node_view& node) {
   auto before = std::exchange(redirected_, {});
   node_hooks::addresses places;
   for (const auto& m : members)
-    if (found.count(m.name) > 0 && !node.is_up(m.id)) {
+    if (found.contains(m.name) && !node.is_up(m.id)) {
       places[m.name] = found[m.name];
       redirected_.insert(m.name);
-    } else if (before.count(m.name) > 0) { // The address that the member has announced counts again.
+    } else if (before.contains(m.name)) { // The address that the member has announced counts again.
       places[m.name] = {m.host, m.peer_port, m.resp_port};
     }
   return places;

@@ -13,8 +13,7 @@ namespace crema::cli::serving {
 std::string name_for(const config::address& advertised) {
   constexpr size_t host_bytes_max = 58;
   auto name = advertised.host.substr(0, host_bytes_max);
-  std::replace_if(
-      name.begin(), name.end(), [](char c) { return c == ':' || c == '%'; }, '_');
+  std::replace_if(name.begin(), name.end(), [](char c) { return c == ':' || c == '%'; }, '_');
   return name + "-" + std::to_string(advertised.port);
 }
 

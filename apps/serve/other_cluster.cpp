@@ -20,9 +20,9 @@ namespace {
 /// True if clients have stored users, buckets or functions.
 bool has_definitions(const protocol::ring& ring, const serve_options& options) {
   auto is_of_client = [&options](const auto& x) {
-    return x.first != "default" && options.redis.users.stored.count(x.first) == 0;
+    return x.first != "default" && !options.redis.users.stored.contains(x.first);
   };
-  auto is_library = [](const auto& x) { return x.first.rfind(protocol::setting::library_prefix, 0) == 0; };
+  auto is_library = [](const auto& x) { return x.first.starts_with(protocol::setting::library_prefix); };
   return std::any_of(ring.users.begin(), ring.users.end(), is_of_client) ||
          ring.buckets.size() > protocol::count_of_dbs(ring.settings) ||
          std::any_of(ring.settings.begin(), ring.settings.end(), is_library);

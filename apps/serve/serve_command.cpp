@@ -45,8 +45,7 @@ public:
 
   /// An option that needs no value. In the environment it is yes or no.
   void add_switch(CLI::App& command, const std::string& name, const std::string& description) {
-    options_[name] = command.add_flag_callback(
-        "--" + name, [&text = texts_[name]] { text = "yes"; }, description);
+    options_[name] = command.add_flag_callback("--" + name, [&text = texts_[name]] { text = "yes"; }, description);
   }
 
   /// Fills in CREMA_HTTP_PORT for --http-port, and so on.
@@ -56,10 +55,10 @@ public:
       auto variable = "CREMA_" + to_upper(name);
       std::replace(variable.begin(), variable.end(), '-', '_');
       const char* value = std::getenv(variable.c_str());
-      auto is_overruled = !text.empty() || (has_secret && name.rfind("secret", 0) == 0);
+      auto is_overruled = !text.empty() || (has_secret && name.starts_with("secret"));
       // Kubernetes sets CREMA_PORT=tcp://... in every pod that sees a service named crema.
       if (value == nullptr || *value == '\0' || is_overruled || name == "local-nodes" ||
-          std::string_view{value}.rfind("tcp://", 0) == 0)
+          std::string_view{value}.starts_with("tcp://"))
         continue;
       text = value;
       variables_[name] = variable;
@@ -78,7 +77,7 @@ public:
         return x->wrong("needs an address");
       if (x->name == "dir" && !value.empty())
         dirs_of_file.push_back(value);
-      if (options_.at(x->name)->count() > 0 || from_environment.count(x->name) > 0)
+      if (options_.at(x->name)->count() > 0 || from_environment.contains(x->name))
         continue;
       texts_[x->name] = std::move(value);
       variables_[x->name] = x->origin;
@@ -99,7 +98,7 @@ public:
   void replace(const std::string& name, std::string text) { texts_.at(name) = std::move(text); }
   bool has(const std::string& name) const { return !text(name).empty(); }
   /// True if the text has come from a line of the redis.conf.
-  bool is_directive(const std::string& name) const { return directives_.count(name) > 0; }
+  bool is_directive(const std::string& name) const { return directives_.contains(name); }
   const std::string& text(const std::string& name) const { return texts_.at(name); }
 
   unexpected wrong(const std::string& name, const std::string& why) const {
@@ -179,7 +178,7 @@ result<redis_settings> read_redis_settings(given_options& given) {
   }
   for (const auto& line : given.redis_flags)
     x.arguments.insert(x.arguments.end(), {directive_option, line});
-  if (x.users.stored.count("default") > 0 && given.has("requirepass")) {
+  if (x.users.stored.contains("default") && given.has("requirepass")) {
     x.warnings.emplace_back("ignored requirepass: the rules of the user default replace it");
     given.replace("requirepass", "");
   }
@@ -239,7 +238,7 @@ result<void> read_network(const given_options& given, serve_options& x) {
   if (!bind)
     return given.wrong("bind", bind.error().text);
   x.bind = std::move(*bind);
-  if (!given.has("bind") && x.advertise && x.advertise->host.find(':') != std::string::npos)
+  if (!given.has("bind") && x.advertise && x.advertise->host.contains(':'))
     x.bind = {"::"};
   if (given.has("http-bind"))
     x.http_bind = given.text("http-bind");

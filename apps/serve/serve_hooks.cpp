@@ -337,7 +337,7 @@ result<void> serve_hooks::watch(const node_view& node) {
   auto now = std::chrono::steady_clock::now();
   if (std::exchange(safety_seen_, safety) != safety)
     safety_since_ = now;
-  auto is_known = [&node](const protocol::member& m) { return node.is_up(m.id) && node.directories.count(m.id) > 0; };
+  auto is_known = [&node](const protocol::member& m) { return node.is_up(m.id) && node.directories.contains(m.id); };
   auto is_certain =
       std::all_of(ring.members.begin(), ring.members.end(), is_known) || now - safety_since_ >= links_take;
   if (is_certain && std::exchange(safety_told_, safety) != safety)

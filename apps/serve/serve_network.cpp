@@ -39,7 +39,7 @@ std::string numeric_host(const sockaddr* where, socklen_t size) {
     return {};
   constexpr std::string_view mapped_ipv4 = "::ffff:";
   std::string host = text;
-  return host.rfind(mapped_ipv4, 0) == 0 ? host.substr(mapped_ipv4.size()) : host;
+  return host.starts_with(mapped_ipv4) ? host.substr(mapped_ipv4.size()) : host;
 }
 
 std::string own_host_of(int socket) {
@@ -140,7 +140,7 @@ result<std::vector<std::string>> addresses_to_bind(const std::string& list) {
   if (has("::")) // Such a socket takes IPv4 as well.
     return std::vector<std::string>{"::"};
   auto is_covered = [any = has("0.0.0.0")](const std::string& x) {
-    return any && !is_any_address(x) && x.find(':') == std::string::npos;
+    return any && !is_any_address(x) && !x.contains(':');
   };
   all.erase(std::remove_if(all.begin(), all.end(), is_covered), all.end());
   return all;

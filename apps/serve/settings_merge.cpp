@@ -138,7 +138,7 @@ void settings_merge::read_lines() {
   lines_ = given_.settings;
   for (const auto& [user, words] : given_.users.stored)
     lines_[line_of_user(user)] = words;
-  if (!given_.password.empty() && lines_.count(default_user_line) == 0)
+  if (!given_.password.empty() && !lines_.contains(default_user_line))
     lines_[password_line] = acl::stored_password(acl::digest_of(given_.password));
 }
 
@@ -189,10 +189,10 @@ std::vector<protocol::user_change> settings_merge::changes_for(const protocol::r
   for (const auto& name : names_in_either(lines_, last_lines_)) {
     const auto& stored = values[name];
     auto was_changed_meanwhile = ring.members.size() > 1 && stored != entry_or_empty(at_start_, name);
-    if (held_back_.count(name) > 0 || was_changed_meanwhile || !is_edited(name) || line_means(name, stored))
+    if (held_back_.contains(name) || was_changed_meanwhile || !is_edited(name) || line_means(name, stored))
       continue;
     auto given = entry_or_empty(lines_, name), user = user_of_line(name);
-    if (name == password_line && lines_.count(default_user_line) > 0) // `user default` overrides requirepass.
+    if (name == password_line && lines_.contains(default_user_line)) // `user default` overrides requirepass.
       continue;
     if (name == password_line)
       users[default_user] = default_user_with(users, given);
@@ -215,12 +215,12 @@ void settings_merge::keep_login(const acl::stored_users& before, acl::stored_use
   if (needs_login(after))
     return;
   const auto& users = given_.users.stored;
-  if (lines_.count(password_line) > 0) {
+  if (lines_.contains(password_line)) {
     after[default_user] = default_user_with(after, lines_.at(password_line));
   } else if (needs_login(users)) {
     after[default_user] = users.at(default_user);
     after.insert(users.begin(), users.end()); // Clients need them in place of the default user.
-  } else if (needs_login(before) && users.count(default_user) == 0) {
+  } else if (needs_login(before) && !users.contains(default_user)) {
     after[default_user] = before.at(default_user);
     held_back_.insert({password_line, default_user_line});
   }
@@ -257,7 +257,7 @@ bool settings_merge::postpone_budget() {
 }
 
 void settings_merge::on_acl_load(acl::defined_users users) {
-  if (lines_.count(default_user_line) > 0) { // ACL LOAD keeps the default user if its line is gone.
+  if (lines_.contains(default_user_line)) { // ACL LOAD keeps the default user if its line is gone.
     last_lines_[default_user_line] = lines_[default_user_line];
     held_back_.insert(default_user_line);
   }
@@ -269,16 +269,16 @@ void settings_merge::on_acl_load(acl::defined_users users) {
 
 /// True if the configuration asks for the default by having no such line.
 bool settings_merge::speaks_for(const std::string& name) const {
-  if (name == password_line && lines_.count(default_user_line) > 0)
+  if (name == password_line && lines_.contains(default_user_line))
     return false;
-  auto lists_users = given_.has_acl_file || !given_.users.stored.empty() || last_lines_.count(default_user_line) > 0;
-  return given_.has_redis_conf || last_lines_.count(name) > 0 ||
+  auto lists_users = given_.has_acl_file || !given_.users.stored.empty() || last_lines_.contains(default_user_line);
+  return given_.has_redis_conf || last_lines_.contains(name) ||
          (lists_users && (name == password_line || !user_of_line(name).empty()));
 }
 
 texts_by_setting settings_merge::differences_from(const protocol::ring& ring) const {
   auto values = values_in_ring(ring);
-  if (lines_.count(default_user_line) > 0)
+  if (lines_.contains(default_user_line))
     values[default_user_line] = acl::to_words(default_user_in(ring.users));
   else if (default_user_with(ring.users, "") == default_user_with({}, "")) // Its password has a line of its own.
     values.erase(default_user_line);
@@ -294,7 +294,7 @@ texts_by_setting settings_merge::differences_from(const protocol::ring& ring) co
       warnings[name] = warning_of_disabled_commands(given, stored);
     else if (name == protocol::setting::maxmemory && is_budget_too_low(ring))
       warnings[name] = warning_of_low_budget(given, ring.settings.text_of(loaded_bytes_setting));
-    else if (lines_.count(name) > 0)
+    else if (lines_.contains(name))
       warnings[name] = warning_of_other_value(name, given, stored);
     else if (auto shown = without_password(name); speaks_for(name))
       warnings[shown] = warning_of_missing_line(shown, stored);

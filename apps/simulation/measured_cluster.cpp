@@ -47,9 +47,8 @@ event_cost measured_cluster::failover(const std::function<void()>& fault) {
 
 event_cost measured_cluster::join() {
   return observe([this] {
-    order(contact(), {topology_order::kind::plan, {protocol::join_node{newcomer(spare())}}, {}}, [this](const auto&) {
-      order(contact(), {topology_order::kind::commit, {}, {}}, [](const auto&) {});
-    });
+    order(contact(), {topology_order::kind::plan, {protocol::join_node{newcomer(spare())}}, {}},
+          [this](const auto&) { order(contact(), {topology_order::kind::commit, {}, {}}, [](const auto&) {}); });
     wait_for("the plan is agreed on", [this] { return member(spare()); });
     start(spare());
     wait_for("the join ends", [this] { return !newest_ring().job; });

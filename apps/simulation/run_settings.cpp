@@ -76,7 +76,7 @@ void keep_two(std::vector<config::bucket_config>& buckets, random_stream& dice) 
 } // namespace
 
 bool has_topology(const run_options& options) {
-  if (options.faults.count(fault_kind::topology) == 0)
+  if (!options.faults.contains(fault_kind::topology))
     return false;
   if (options.faults.size() < all_faults().size())
     return true;

@@ -68,7 +68,7 @@ public:
       faults_.begin_without(options_.seed / 8 % options_.nodes);
     if (!advance(seconds{3}))
       return;
-    if (options_.seed % 16 == 2 && options_.faults.count(fault_kind::holdup) > 0 && !options_.sites &&
+    if (options_.seed % 16 == 2 && options_.faults.contains(fault_kind::holdup) && !options_.sites &&
         find_bucket(world_.cluster(), split_bucket) != nullptr)
       run_switch_drill(world_, options_.seed / 16);
     clients_.start();
@@ -148,13 +148,13 @@ public:
       check_primary_zones(world_);
     else if (world_.violations().empty() && has_topology(options_) && options_.seed % 5 == 3 && members().size() >= 3)
       lose_last_copies();
-    else if (world_.violations().empty() && options_.faults.count(fault_kind::slow) > 0)
+    else if (world_.violations().empty() && options_.faults.contains(fault_kind::slow))
       serve_beside_slow_node();
     else if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
              options_.seed % 3 == 0 && settling_.partitions_recover())
       check_beside_busy_partition(world_, seeds_.split());
     if (world_.violations().empty() && find_bucket(world_.cluster(), sharded_bucket) != nullptr &&
-        options_.faults.count(fault_kind::holdup) > 0)
+        options_.faults.contains(fault_kind::holdup))
       run_sharded_drill(world_, options_.seed);
     if (world_.violations().empty() && has_topology(options_))
       run_removal_drill(world_, seeds_.split());
@@ -233,9 +233,8 @@ private:
     auto order = [this, at = before.front()](topology_order what, std::function<void(const std::string&)> then) {
       world_.order(at, std::move(what), std::move(then));
     };
-    order({topology_order::kind::plan, changes, {}}, [order](const std::string&) {
-      order({topology_order::kind::commit, {}, {}}, [](const std::string&) {});
-    });
+    order({topology_order::kind::plan, changes, {}},
+          [order](const std::string&) { order({topology_order::kind::commit, {}, {}}, [](const std::string&) {}); });
     constexpr int rounds = 15;
     auto starts = static_cast<int>(options_.seed % 6);
     for (int i = 0; i < rounds; ++i) {
@@ -352,8 +351,7 @@ private:
     check_monotonic_reads(e, m, out);
     check_sessions(e, m, lost_writes(), out);
     checks_.clocks(e, out);
-    check_one_order(
-        strong_clients_.steps(), [this](size_t n) { return world_.cluster().nodes[n].name; }, out);
+    check_one_order(strong_clients_.steps(), [this](size_t n) { return world_.cluster().nodes[n].name; }, out);
     transactions_.check(faults_.log(), out);
     collections_.check(faults_.log(), out);
     rounds_.check(faults_.log(), out);

@@ -19,8 +19,8 @@ namespace {
 
 /// The node is of an older release, or the user may not run the command.
 bool is_unavailable(const resp_reply& x) {
-  return x.is_error() && (x.text.rfind("ERR unknown command", 0) == 0 ||
-                          (x.text.rfind("NOPERM", 0) == 0 && x.text.find("'kv.") != std::string::npos));
+  return x.is_error() &&
+         (x.text.starts_with("ERR unknown command") || (x.text.starts_with("NOPERM") && x.text.contains("'kv.")));
 }
 
 bool has_coverage(const resp_reply& row, protocol::write_coverage x) {
@@ -151,7 +151,7 @@ void bucket_scan::take_left_out(const std::vector<resp_reply>& rows) {
       continue;
     auto partition = static_cast<uint32_t>(row.elements[0].integer);
     const auto& why = row.elements[1].text;
-    auto is_in_other_group = why.rfind("in group ", 0) == 0 || why == "in no group";
+    auto is_in_other_group = why.starts_with("in group ") || why == "in no group";
     if (!is_in_other_group && !scope_.reachable)
       gaps_.emplace(bucket_.one_partition ? 0 : partition, why);
     else if (auto& all = left_out_[why]; all.empty() || all.back() < partition)
@@ -197,7 +197,7 @@ result<void> bucket_scan::give_up_all_owners() {
 result<void> bucket_scan::renew_sources(const std::string& key) {
   auto wanted = partition_of(key);
   sources_.erase(wanted);
-  for (auto cursor = page_cursor_; asks_all_owners_ && sources_.count(wanted) == 0;) {
+  for (auto cursor = page_cursor_; asks_all_owners_ && !sources_.contains(wanted);) {
     CREMA_TRY(auto page, list(cursor));
     cursor = page.elements[0].text;
     if (cursor == "0")

@@ -18,7 +18,7 @@ constexpr const char* events_setting = "notify-keyspace-events";
 
 result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& words) {
   auto told = nodes.ask(words);
-  if (told && told->text.rfind("ERR unknown command 'CONFIG'", 0) == 0)
+  if (told && told->text.starts_with("ERR unknown command 'CONFIG'"))
     return fail("rename-command has disabled CONFIG at this node, so the settings have to come from its redis.conf");
   if (!told)
     return fail(errc::shutting_down, nodes.why());
@@ -46,7 +46,7 @@ std::string default_of(const std::string& name) {
 result<std::string> read_setting(pipeline& nodes, const std::string& name) {
   if (name == protocol::setting::cluster_enabled) { // Older releases answer CONFIG GET with "no", but act as a cluster.
     CREMA_TRY(auto info, ask_or_fail(nodes, {"INFO", "cluster"}));
-    return info.text.find("\ncluster_enabled:0") != std::string::npos ? "no" : "";
+    return info.text.contains("\ncluster_enabled:0") ? "no" : "";
   }
   CREMA_TRY(auto told, ask_or_fail(nodes, {"CONFIG", "GET", name}));
   return told.elements.size() == 2 && told.elements[1].text != default_of(name) ? told.elements[1].text : "";
@@ -72,7 +72,7 @@ result<void> restore_libraries(pipeline& nodes, const cluster_settings& saved, b
       words.insert(words.end() - 1, "REPLACE");
     if (auto told = ask_or_fail(nodes, words))
       ++loaded;
-    else if (!overwrite && told.error().text.find("already exists") != std::string::npos)
+    else if (!overwrite && told.error().text.contains("already exists"))
       notes.push_back(told.error().text + ", and stays as it is here (--overwrite replaces a library)");
     else
       failed_ones.add("a function library was not restored: " + told.error().text);
@@ -161,9 +161,9 @@ result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& save
 result<std::vector<std::string>> read_libraries(pipeline& nodes) {
   std::vector<std::string> all;
   auto told = ask_or_fail(nodes, {"FUNCTION", "LIST", "WITHCODE"});
-  if (!told && told.error().text.rfind("unknown ", 0) == 0) {
+  if (!told && told.error().text.starts_with("unknown ")) {
     auto call = ask_or_fail(nodes, {"FCALL"});
-    if (!call && call.error().text.rfind("wrong number", 0) == 0)
+    if (!call && call.error().text.starts_with("wrong number"))
       return fail("rename-command has disabled FUNCTION at this node");
     return all; // The node is of a release without functions.
   }

@@ -59,13 +59,11 @@ result<open_snapshot> open_partition_of(pipeline& nodes, const std::string& buck
 bool is_cluster_lost(const failure& x) { return x.why == errc::shutting_down; }
 
 bool is_not_allowed(const failure& x) {
-  auto has = [&x](const char* words) { return x.text.find(words) != std::string::npos; };
+  auto has = [&x](const char* words) { return x.text.contains(words); };
   return has("NOPERM") || has("unknown command") || has("unknown subcommand") || has("rename-command");
 }
 
-bool has_snapshot_ended(const failure& x) {
-  return x.text.rfind("NOSNAPSHOT", 0) == 0 || x.text.rfind("TRYAGAIN", 0) == 0;
-}
+bool has_snapshot_ended(const failure& x) { return x.text.starts_with("NOSNAPSHOT") || x.text.starts_with("TRYAGAIN"); }
 
 /// [version, type, [expiry]], and from FETCH also the first part.
 bool collection_export::applies_to(const resp_reply& read) {

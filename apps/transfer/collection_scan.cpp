@@ -36,7 +36,7 @@ result<scanned_collection> scan_once(bucket_scan& scan, const std::string& key) 
   for (auto more = true; more;) {
     auto page = ask_in_scan(
         scan, {{type.substr(0, 1) + "scan", key, cursor, "COUNT", std::to_string(count)}, {"KV.VERSION", key}});
-    if (!page && page.error().text.rfind("TOOBIG", 0) == 0 && count > 1) {
+    if (!page && page.error().text.starts_with("TOOBIG") && count > 1) {
       count /= 2;
       continue;
     }
@@ -92,7 +92,7 @@ result<scanned_collection> scan_collection(bucket_scan& scan, const std::string&
   constexpr int type_changes_max = 4;
   for (auto changes = 0;; ++changes)
     if (auto found = scan_once(scan, key);
-        found || found.error().text.rfind("WRONGTYPE", 0) != 0 || changes == type_changes_max)
+        found || !found.error().text.starts_with("WRONGTYPE") || changes == type_changes_max)
       return found;
 }
 

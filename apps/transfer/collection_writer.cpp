@@ -132,7 +132,7 @@ bool collection_writer::send_gathered(collection_part&& whole) {
   auto tried = nodes_.ask({"CLIENT", "NO-LIMIT", "OFF"});
   if (!tried)
     return false;
-  auto is_denied = tried->text.rfind("NOPERM", 0) == 0;
+  auto is_denied = tried->text.starts_with("NOPERM");
   if (tried->is_error() && !is_denied) // Older members allow the most in a write that replaces the key.
     return send_whole(std::move(whole), false);
   result<void> outcome = fail("it exceeds the size limit of a crdt bucket, and the user may not run CLIENT NO-LIMIT");

@@ -12,7 +12,7 @@ namespace crema::cli {
 class failures {
 public:
   void add(std::string why) {
-    if (why.find("unknown command") != std::string::npos)
+    if (why.contains("unknown command"))
       why += " (this tool needs that command: use a node whose configuration has no rename-command for it)";
     if (++count_ <= shown_max)
       shown_.push_back(std::move(why));

@@ -57,7 +57,7 @@ result<feed_batch> read_feed(pipeline& nodes, const std::string& cursor, const c
   auto told = interrupted() ? std::nullopt : nodes.ask(words);
   if (!told)
     return fail(errc::shutting_down, interrupted() ? "interrupted" : nodes.why());
-  if (constexpr std::string_view code = "TOOOLD "; told->is_error() && told->text.rfind(code, 0) == 0)
+  if (constexpr std::string_view code = "TOOOLD "; told->is_error() && told->text.starts_with(code))
     return fail(errc::behind, told->text.substr(code.size(), told->text.rfind(": begin again") - code.size()));
   if (told->is_error())
     return fail(without_code(told->text));

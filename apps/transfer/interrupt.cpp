@@ -14,7 +14,7 @@ void on_signal(int /*number*/) { seen = true; }
 } // namespace
 
 void watch_for_interrupts() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = on_signal;
   action.sa_flags = static_cast<int>(SA_RESETHAND); // Without SA_RESTART: whoever reads a pipe must notice.
   ::sigaction(SIGINT, &action, nullptr);

@@ -34,7 +34,7 @@ size_t size_of(const pipeline::request& x) {
 /// Another node, or the same a little later, may do it.
 bool passes(const std::string& error) {
   for (auto code : {"TIMEOUT ", "CAUSALWAIT "})
-    if (error.rfind(code, 0) == 0)
+    if (error.starts_with(code))
       return true;
   auto why = without_code(error);
   return may_do_elsewhere(error) || why == in_words(errc::shutting_down) || why == in_words(errc::stale_epoch);
@@ -123,7 +123,7 @@ void pipeline::learn(const nlohmann::json& status) {
     read_partitions(b, partitions_, buckets_.back());
     buckets_.back().keep_changes_s = number_in(b, "keep_changes_s");
     buckets_.back().evicts_expiring =
-        number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").rfind("volatile-", 0) == 0;
+        number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").starts_with("volatile-");
     if (!buckets_.back().strong && text_in(b, "quorum") == "sloppy")
       buckets_.back().listing_owners = std::max<uint64_t>(number_in(b, "r"), 1); // The number is 0 for "local".
   }
@@ -316,7 +316,7 @@ bool pipeline::take_answer() {
 void pipeline::drop_unrepeatable() {
   for (const auto& x : waiting_)
     waiting_bytes_ -= x.repeatable ? 0 : size_of(x);
-  erase_if(waiting_, [](const auto& x) { return !x.repeatable; });
+  std::erase_if(waiting_, [](const auto& x) { return !x.repeatable; });
 }
 
 bool pipeline::try_again(const std::string& cause) {

@@ -58,7 +58,7 @@ void room_check::learn_bucket(const nlohmann::json& told, size_t members) {
   auto policy = config::text_in(told, "maxmemory_policy");
   x.bytes = config::number_in(told, "maxmemory");
   x.evicts = policy != "noeviction";
-  x.is_volatile = policy.rfind("volatile-", 0) == 0;
+  x.is_volatile = policy.starts_with("volatile-");
   x.lags = !is_shared && members > 1 && !bucket.one_partition;
   x.used = x.used_at_start += bucket.bytes;
   x.since_wait = x.bytes;
@@ -175,7 +175,7 @@ result<void> room_check::check_budget(const std::string& bucket, budget& x) {
       "bucket {} {}: the new keys need at least {}, and its maxmemory of {}{} has room for {} (allowed: after a larger "
       "`CONFIG SET maxmemory` in db {}; 0 lifts the limit)",
       bucket, x.evicts ? "is about to evict keys" : "would refuse writes", bytes_in_words(needed),
-      bytes_in_words(x.bytes), budgets_.count(bucket) > 0 ? "" : ", which all dbs share,",
+      bytes_in_words(x.bytes), budgets_.contains(bucket) ? "" : ", which all dbs share,",
       bytes_in_words(minus(x.limit(), x.used)), buckets_[bucket].db));
 }
 

@@ -31,7 +31,7 @@ std::optional<std::vector<command_words>> sibling_writes(pipeline& nodes, std::v
   auto tried = nodes.ask({"CLIENT", "NO-LIMIT", "OFF"});
   if (!tried)
     return std::nullopt;
-  if (tried->text.rfind("NOPERM", 0) == 0) // The request then only reports that error, and leaves the key as it is.
+  if (tried->text.starts_with("NOPERM")) // The request then only reports that error, and leaves the key as it is.
     return std::vector<command_words>{lift};
   if (!tried->is_error())
     sets.insert(sets.begin(), lift);

@@ -25,7 +25,7 @@ result<bucket_scan> survey_partitions(pipeline& nodes, const bucket_facts& bucke
 snapshot_scan::snapshot_scan(pipeline& nodes, const bucket_facts& bucket, const std::set<uint32_t>& skipped)
     : nodes_(nodes), is_one_partition_(bucket.one_partition), skips_some_(!skipped.empty()) {
   for (uint32_t i = 0; i < (is_one_partition_ ? 1 : bucket.partitions); ++i)
-    if (is_one_partition_ ? !skips_some_ : skipped.count(i) == 0)
+    if (is_one_partition_ ? !skips_some_ : !skipped.contains(i))
       left_.push_back({std::to_string(i), {}});
 }
 
@@ -52,8 +52,7 @@ result<std::vector<open_snapshot>> snapshot_scan::open_all() {
 /// A cluster with an older member has no cuts, but no transactions across partitions either.
 result<void> snapshot_scan::open_cut() {
   auto ids = ask_for_snapshot(nodes_, "0", {"CUT"});
-  if (!ids &&
-      (ids.error().text.find("syntax error") != std::string::npos || ids.error().text.rfind("CROSSSLOT", 0) == 0))
+  if (!ids && (ids.error().text.contains("syntax error") || ids.error().text.starts_with("CROSSSLOT")))
     return {};
   if (!ids)
     return unexpected{ids.error()};
@@ -70,7 +69,7 @@ result<void> snapshot_scan::ask_each(const char* subcommand) {
   for (const auto& x : left_)
     if (!x.id.empty())
       commands.push_back({"KV.SNAPSHOT", x.partition, subcommand, x.id});
-  return commands.empty() ? result<void>{} : ask_for_snapshots(nodes_, std::move(commands)).map([](auto&&) {});
+  return commands.empty() ? result<void>{} : ask_for_snapshots(nodes_, std::move(commands)).transform([](auto&&) {});
 }
 
 result<void> snapshot_scan::keep_open() {

@@ -55,7 +55,7 @@ command_line read_command_line(const CLI::App& app, std::vector<std::string> wor
     auto name = word.substr(0, word.find('='));
     if (word == "help") {
       line.arguments.insert(line.arguments.begin(), "--help");
-    } else if (line.command == &app && short_forms.count(word) > 0) {
+    } else if (line.command == &app && short_forms.contains(word)) {
       next = words.insert(next, short_forms.at(word).begin(), short_forms.at(word).end());
     } else if (const auto* below = command_named(*line.command, word)) {
       line.command = below;

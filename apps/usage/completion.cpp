@@ -15,7 +15,7 @@ constexpr const char* offer_files = "<files>\n";
 std::string lines_beginning_with(const std::string& typed, const std::vector<std::string>& words) {
   std::string lines;
   for (const auto& word : words)
-    if (word.rfind(typed, 0) == 0)
+    if (word.starts_with(typed))
       lines += word + "\n";
   return lines;
 }
@@ -70,7 +70,7 @@ std::string completions_of(const CLI::App& app, std::vector<std::string> words) 
   if (auto equals = typed.find('='); is_option_word(typed) && equals != std::string::npos)
     return complete_option_value(command, typed.substr(0, equals), typed.substr(equals + 1));
   std::vector<std::string> names;
-  if (typed.rfind('-', 0) == 0) {
+  if (typed.starts_with('-')) {
     for (const auto* x : visible_options(command))
       names.push_back(x->get_name());
   } else {

@@ -90,7 +90,7 @@ std::string related_options(const std::set<CLI::Option*>& options, const std::st
                             std::string_view separator) {
   std::set<std::string> names;
   for (const auto* x : options)
-    if (description.rfind("With " + x->get_name() + ":", 0) != 0)
+    if (!description.starts_with("With " + x->get_name() + ":"))
       names.insert(x->get_name());
   return joined({names.begin(), names.end()}, separator);
 }
@@ -123,7 +123,7 @@ std::string text_of_option(const CLI::Option& option, const option_facts& facts)
 std::string footer_section(const std::string& footer) {
   std::string text, paragraph;
   for (auto line : split_lines(footer)) {
-    if (line.rfind("Example", 0) == 0 && !text.empty())
+    if (line.starts_with("Example") && !text.empty())
       text += "\n";
     if (line.empty() || line.front() == ' ') {
       text += (paragraph.empty() ? "" : wrapped_after("", std::exchange(paragraph, ""))) + std::string{line} + "\n";

@@ -21,7 +21,7 @@ void erase_with_prefix(tree index, std::string prefix) {
 /// Visits the keys that begin with `prefix`, from `prefix + first` on. `f` gets them without the prefix.
 void visit_with_prefix(const tree& index, const std::string& prefix, const std::string& first, const tree::visitor& f) {
   index.visit(index.rank_of(prefix + first), index.size(), [&](std::string_view key, std::string_view value) {
-    return key.substr(0, prefix.size()) == prefix && f(key.substr(prefix.size()), value);
+    return key.starts_with(prefix) && f(key.substr(prefix.size()), value);
   });
 }
 

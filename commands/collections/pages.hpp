@@ -72,7 +72,7 @@ public:
   /// Moves the changes and the garbage of an overlay that lies on top of this one.
   void absorb(page_overlay& upper);
 
-  bool has(const std::string& name) const { return changes_.count(name) > 0; }
+  bool has(const std::string& name) const { return changes_.contains(name); }
   bool empty() const { return changes_.empty() && garbage_.empty(); }
   size_t bytes() const { return bytes_; }
   size_t created() const { return created_; }

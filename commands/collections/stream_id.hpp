@@ -35,7 +35,6 @@ struct stream_id {
 
   friend bool operator<(stream_id a, stream_id b) { return std::tie(a.ms, a.sequence) < std::tie(b.ms, b.sequence); }
   friend bool operator==(stream_id a, stream_id b) { return a.ms == b.ms && a.sequence == b.sequence; }
-  friend bool operator!=(stream_id a, stream_id b) { return !(a == b); }
 };
 
 } // namespace crema::commands

@@ -76,7 +76,7 @@ result<std::string_view> input::fixed(size_t size) {
   return fixed_;
 }
 
-result<int64_t> input::time_ms() { return fixed(8).map(signed_little_endian); }
+result<int64_t> input::time_ms() { return fixed(8).transform(signed_little_endian); }
 
 result<uint64_t> input::length_after(uint8_t first) {
   if (first < prefix::bits_14)
@@ -87,7 +87,7 @@ result<uint64_t> input::length_after(uint8_t first) {
   }
   if (first > prefix::bits_64)
     return damaged("a length has an unknown form");
-  return fixed(first == prefix::bits_32 ? 4 : 8).map(big_endian);
+  return fixed(first == prefix::bits_32 ? 4 : 8).transform(big_endian);
 }
 
 result<uint64_t> input::length() {

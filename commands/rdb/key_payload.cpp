@@ -11,7 +11,7 @@ namespace {
 
 void check_payload_bytes(size_t bytes) {
   if (bytes > exchange_bytes_max)
-    throw request_aborted{too_large_a_reply().value().text};
+    throw request_aborted{too_large_a_reply().error().text};
 }
 
 /// A small hash keeps its order of insertion.

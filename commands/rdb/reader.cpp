@@ -12,8 +12,8 @@ constexpr size_t file_header_bytes = 9;
 
 std::optional<position> parse_file_header(std::string_view start) {
   position x;
-  x.is_valkey = start.substr(0, 6) == "VALKEY";
-  if (start.size() < file_header_bytes || (!x.is_valkey && start.substr(0, 5) != "REDIS"))
+  x.is_valkey = start.starts_with("VALKEY");
+  if (start.size() < file_header_bytes || (!x.is_valkey && !start.starts_with("REDIS")))
     return std::nullopt;
   auto version = protocol::parse_whole<unsigned>(start.substr(0, file_header_bytes).substr(x.is_valkey ? 6 : 5));
   x.version = version.value_or(0);
@@ -71,7 +71,7 @@ private:
   result<position> read_checksum() {
     constexpr unsigned first_version_with_checksum = 5;
     auto computed = in_.settle().checksum;
-    CREMA_TRY(auto stored, in_.fixed(in_.at.version >= first_version_with_checksum ? 8 : 0).map(little_endian));
+    CREMA_TRY(auto stored, in_.fixed(in_.at.version >= first_version_with_checksum ? 8 : 0).transform(little_endian));
     if (stored != 0 && stored != computed)
       return in_.damaged("its checksum is wrong");
     return in_.settle();
@@ -135,7 +135,7 @@ private:
       has_metadata_ = true;
       return skip_key_metadata(in_);
     }
-    CREMA_TRY(auto number, in_.fixed(opcode == code::expiry_ms ? 8 : 4).map(signed_little_endian));
+    CREMA_TRY(auto number, in_.fixed(opcode == code::expiry_ms ? 8 : 4).transform(signed_little_endian));
     key_.expires_at_ms = opcode == code::expiry_s ? number * 1000 : number;
     return {};
   }

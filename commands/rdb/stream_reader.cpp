@@ -109,7 +109,7 @@ private:
     return stream_id{ms, sequence};
   }
 
-  result<stream_id> read_raw_id() { return in_.fixed(sizeof(stream_id)).map(stream_id::from_key); }
+  result<stream_id> read_raw_id() { return in_.fixed(sizeof(stream_id)).transform(stream_id::from_key); }
 
   result<uint64_t> read_time() {
     CREMA_TRY(auto time, in_.time_ms());
@@ -136,7 +136,7 @@ private:
   /// The first format lacks the number. Redis then assumes that no entry was ever deleted.
   result<int64_t> read_entries_read(stream_id last_id) {
     if (encoding_ >= code::stream_2)
-      return in_.length().map([](uint64_t x) { return static_cast<int64_t>(x); });
+      return in_.length().transform([](uint64_t x) { return static_cast<int64_t>(x); });
     if (length_ == 0 || last_id == counters_.last_id)
       return static_cast<int64_t>(length_);
     return last_id < first_ ? 0 : last_id == first_ ? 1 : -1;

@@ -33,7 +33,7 @@ std::string read_flags(const std::string& list, script_header& header) {
 
 script_header read_script_header(const std::string& script) {
   script_header header;
-  if (script.rfind("#!", 0) != 0)
+  if (!script.starts_with("#!"))
     return header;
   header.size = script.find('\n');
   if (header.size == std::string::npos) {
@@ -47,14 +47,14 @@ script_header read_script_header(const std::string& script) {
     header.fault = "ERR Unexpected engine in script shebang: " + word;
   while (header.fault.empty() && words >> word)
     header.fault =
-        word.rfind("flags=", 0) == 0 ? read_flags(word.substr(6), header) : "ERR Unknown lua shebang option: " + word;
+        word.starts_with("flags=") ? read_flags(word.substr(6), header) : "ERR Unknown lua shebang option: " + word;
   return header;
 }
 
 result<std::string> read_library_name(const std::string& code) {
-  if (code.rfind("#!", 0) != 0)
+  if (!code.starts_with("#!"))
     return fail("ERR Missing library metadata");
-  if (code.find('\n') == std::string::npos)
+  if (!code.contains('\n'))
     return fail("ERR Invalid library metadata");
   std::istringstream words{code.substr(0, code.find('\n'))};
   std::string engine;

@@ -143,9 +143,9 @@ reply script_keys::run_without_keys(const arguments& args) {
   if (is_publish(args))
     return args.size() == 3 ? publish(args) : wrong_arity_in_script();
   if (ask_node_ && iequals(args.front(), "pubsub"))
-    return commands::to_reply(check_pubsub(args).map([&] { return ask_node_(args); }));
+    return commands::to_reply(check_pubsub(args).transform([&] { return ask_node_(args); }));
   if (ask_node_ && iequals(args.front(), "info"))
-    return commands::to_reply(check_not_denied("info").map([&] { return ask_node_(args); }));
+    return commands::to_reply(check_not_denied("info").transform([&] { return ask_node_(args); }));
   if (iequals(args.front(), "select"))
     return args.size() == 2 ? commands::to_reply(select(args)) : wrong_arity_in_script();
   if (is_memory_usage(args))

@@ -72,7 +72,7 @@ private:
   result<void> check_pubsub(const commands::arguments& args) const;
   bool is_disabled(std::string_view command) const;
   result<void> check_not_denied(std::string_view command) const;
-  bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
+  bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->contains(key); }
 
   commands::keyspace& all_;
   commands::keyspace changes_;

@@ -134,7 +134,7 @@ size_t pattern_search::repeated(size_t at, std::string_view item, char how, std:
 }
 size_t pattern_search::open(size_t at, std::string_view rest) {
   expect(captures_ < captured_.size(), "too many captures");
-  captured_[captures_++] = {rest.substr(0, 1) == ")" ? none : at, none};
+  captured_[captures_++] = {rest.starts_with(")") ? none : at, none};
   auto end = match(at, rest);
   captures_ -= end == none ? 1 : 0;
   return end;
@@ -170,7 +170,7 @@ size_t pattern_search::balanced(size_t at, std::string_view& pattern) {
   return none;
 }
 size_t pattern_search::frontier(size_t at, std::string_view& pattern) {
-  expect(pattern.substr(0, 1) == "[", "missing '[' after '%f' in pattern");
+  expect(pattern.starts_with("["), "missing '[' after '%f' in pattern");
   auto set = first_item(pattern);
   pattern.remove_prefix(set.size());
   spend(set.size());

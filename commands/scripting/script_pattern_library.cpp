@@ -25,7 +25,7 @@ std::string_view checked_pattern(lua_State* lua, int index) {
 }
 
 bool take_anchor(std::string_view& pattern) {
-  auto is_anchored = pattern.substr(0, 1) == "^";
+  auto is_anchored = pattern.starts_with("^");
   pattern.remove_prefix(is_anchored ? 1 : 0);
   return is_anchored;
 }

@@ -25,7 +25,7 @@ size_t hash_of(std::string_view script) { return std::hash<std::string_view>{}(s
 script_runner::script_runner(limits l) : limits_(std::move(l)) {}
 script_runner::~script_runner() = default;
 
-bool script_runner::is_slow(std::string_view script) const { return has_slow() && slow_.count(hash_of(script)) > 0; }
+bool script_runner::is_slow(std::string_view script) const { return has_slow() && slow_.contains(hash_of(script)); }
 
 reply script_runner::run(const arguments& args, commands::keyspace& keys, bool runs_inline) {
   auto [reach, read_only, denied, function] = commands::script_call_of(args.front()).value();
@@ -102,7 +102,7 @@ result<commands::function_library> compile_library(const std::string& code) {
   auto functions = loader.functions_of(code);
   if (loader.why_stopped() == script_watch::cause::time)
     return fail("ERR Error registering functions: ERR FUNCTION LOAD timeout");
-  return functions.map([&](auto& all) { return commands::function_library{name, code, std::move(all)}; });
+  return functions.transform([&](auto& all) { return commands::function_library{name, code, std::move(all)}; });
 }
 
 } // namespace crema

@@ -272,8 +272,7 @@ std::string in_one_line(std::string text) {
   constexpr auto ends = "\r\n";
   text.erase(std::min(text.find_last_not_of(ends) + 1, text.size()));
   text.erase(0, text.find_first_not_of(ends));
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  std::replace_if(text.begin(), text.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return text;
 }
 

@@ -191,7 +191,7 @@ std::time_t credentials::ends_at() const {
 std::vector<std::string> credentials::state_of_files() const {
   std::vector<std::string> result;
   for (const auto& file : {files_.authority, files_.certificate, files_.key}) {
-    struct stat s {};
+    struct stat s{};
     result.push_back(::stat(file.c_str(), &s) != 0
                          ? ""
                          : fmt::format("{} {} {}.{}", s.st_ino, s.st_size, s.st_mtim.tv_sec, s.st_mtim.tv_nsec));

@@ -51,7 +51,7 @@ result<void> read_user_line(const std::vector<std::string>& words, const stored_
                             defined_users& users) {
   if (words.size() < 2 || words[0] != "user" || !is_user_name(words[1]))
     return fail("a line must begin with 'user' and a name");
-  if (users.stored.count(words[1]) > 0)
+  if (users.stored.contains(words[1]))
     return fail("the user '" + words[1].substr(0, 128) + "' has two lines");
   return users.add({words.begin() + 1, words.end()}, all_channels, now);
 }

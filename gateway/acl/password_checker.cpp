@@ -30,7 +30,7 @@ bool password_checker::remembers(const user& who, const std::string& digest) con
   return std::any_of(who.passwords.begin(), who.passwords.end(), [&](const std::string& stored) {
     auto wanted = mark(stored, digest);
     std::lock_guard lock{mutex_};
-    return right_.count(wanted) > 0;
+    return right_.contains(wanted);
   });
 }
 

@@ -47,7 +47,7 @@ std::string stored_password(const std::string& digest) {
 }
 
 bool is_stored_password(const std::string& text) {
-  return text.compare(0, method.size(), method) == 0 && ::crypt_checksalt(text.c_str()) == CRYPT_SALT_OK;
+  return text.starts_with(method) && ::crypt_checksalt(text.c_str()) == CRYPT_SALT_OK;
 }
 
 bool fits(const std::string& stored, const std::string& digest) {

@@ -17,9 +17,7 @@ namespace {
 constexpr std::string_view bucket_word = "bucket:";
 constexpr std::string_view select_word = "select|";
 
-bool names_one_db(std::string_view name) {
-  return name.size() > select_word.size() && name.substr(0, select_word.size()) == select_word;
-}
+bool names_one_db(std::string_view name) { return name.size() > select_word.size() && name.starts_with(select_word); }
 
 std::string after_star(const char* what, const char* flag, const char* cure) {
   return std::string("Adding a pattern after the * pattern (or the '") + flag +
@@ -29,7 +27,7 @@ std::string after_star(const char* what, const char* flag, const char* cure) {
 /// The commands that "get", "client|list" or "@read" mean; none: there is no such thing.
 std::vector<const command*> commands_named(std::string_view name) {
   std::vector<const command*> found;
-  if (name.substr(0, 1) == "@") {
+  if (name.starts_with("@")) {
     for (const auto& x : resp::every_command())
       if (name == "@all" || x.is_in(name.substr(1)))
         found.push_back(&x);
@@ -46,7 +44,7 @@ std::optional<std::string> change_commands(selector& x, char sign, std::string_v
   auto meant = commands_named(name);
   const auto& categories = commands::all_categories();
   auto is_category =
-      name.substr(0, 1) == "@" && std::find(categories.begin(), categories.end(), name.substr(1)) != categories.end();
+      name.starts_with("@") && std::find(categories.begin(), categories.end(), name.substr(1)) != categories.end();
   auto allows_db = sign == '+' && names_one_db(name);
   // A rule about a command that crema lacks is kept, so that it holds when a later release has the command.
   if (meant.empty() && !is_category && !allows_db && !is_name_in_redis(name))
@@ -239,7 +237,7 @@ std::optional<std::string> change(user& who, const std::string& word) {
     who.selectors.resize(1);
   } else if (iequals(word, "sanitize-payload") || iequals(word, "skip-sanitize-payload")) {
     // RESTORE always checks its payload.
-  } else if (!word.empty() && std::string_view("><#!").find(word.front()) != std::string_view::npos) {
+  } else if (!word.empty() && std::string_view("><#!").contains(word.front())) {
     return change_passwords(who, word);
   } else if (!word.empty() && word.front() == '(') {
     return add_selector(who, word);

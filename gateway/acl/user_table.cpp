@@ -51,7 +51,7 @@ user_table user_table::successor(stored_users stored, gap missed) const {
   };
   for (const auto& [name, words] : next.stored_)
     next.by_name_.emplace_hint(next.by_name_.end(), name, follow(name, words));
-  if (std::string name{default_name}; next.stored_.count(name) == 0)
+  if (std::string name{default_name}; !next.stored_.contains(name))
     next.by_name_[name] = follow(name, std::string{default_words});
   return next;
 }

@@ -50,7 +50,7 @@ bool is_reset_of_last_administrator(const acl::user_table& users, const std::str
                                     const std::vector<std::string>& words, bool by_certificate) {
   const auto& all = users.all();
   return std::any_of(words.begin(), words.end(), [](const auto& word) { return iequals(word, "reset"); }) &&
-         all.count(name) > 0 && std::all_of(all.begin(), all.end(), [&](const auto& x) {
+         all.contains(name) && std::all_of(all.begin(), all.end(), [&](const auto& x) {
            return acl::is_administrator(*x.second, by_certificate) == (x.first == name);
          });
 }
@@ -80,7 +80,7 @@ void change_user(call& c, std::string name, std::vector<std::string> words) {
 }
 
 bool rule_needs_upgrade(const node_facts& facts, std::string_view rule) {
-  if (!facts.all_speak(first_with_events) && to_lower(rule).find("kv.events") != std::string::npos)
+  if (!facts.all_speak(first_with_events) && to_lower(rule).contains("kv.events"))
     return true;
   if (const auto* named = rule.size() > 1 && (rule[0] == '+' || rule[0] == '-') ? find_named(rule.substr(1)) : nullptr;
       named != nullptr && named->since == "0.6.0" && !facts.all_speak(first_with_inspections))
@@ -105,7 +105,7 @@ result<void> acl_setuser(call& c) {
 
 result<void> acl_deluser(call& c) {
   std::set<std::string> names{c.args.begin() + 2, c.args.end()};
-  if (names.count(std::string{acl::user_table::default_name}) > 0)
+  if (names.contains(std::string{acl::user_table::default_name}))
     return fail("ERR The 'default' user cannot be removed");
   auto count = std::make_shared<int64_t>();
   auto apply = [names = std::move(names), count](const acl::user_table& users) {

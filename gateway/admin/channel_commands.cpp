@@ -22,7 +22,7 @@ void write_undelivered(call& c, writer& out) {
   if (c.in_exec || c.client.info.on_sentinel_port)
     return;
   for (const auto& x : c.requests.port().take_undelivered(c.client.info.id)) {
-    if (c.client.subscribed(x->sharded ? subscription::shard : subscription::channel).count(x->channel) > 0)
+    if (c.client.subscribed(x->sharded ? subscription::shard : subscription::channel).contains(x->channel))
       write_message(out, *x, nullptr);
     for (const auto& pattern : c.client.subscribed(subscription::pattern))
       if (matches_pattern(*x, pattern).value_or(false))

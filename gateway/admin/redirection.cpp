@@ -34,7 +34,7 @@ bool redirection::is_cluster_client() const {
 /// A plain client can have the origin of a cluster client. So an older connection is still served and then closed, and
 /// the client is redirected when it returns. Only node-redis would fail the commands that it sends in that moment.
 bool redirection::applies() const {
-  return (client_.info.late || client_.info.library.rfind("node-redis", 0) == 0) && is_cluster_client();
+  return (client_.info.late || client_.info.library.starts_with("node-redis")) && is_cluster_client();
 }
 
 /// Health checks must fail. They name no library, and may come from a proxy through which the slots were read.
@@ -62,7 +62,7 @@ redirection::verdict redirection::judge(const command& spec, const argument_view
     return {};
   // Clients cannot follow MOVED without a key. MULTI and COMMAND GETKEYS lead to a command with keys.
   auto is_unable = condition->fault.steps_aside || condition->leaves;
-  auto precedes_keys = spec.has(flag::controls_transaction) || spec.name.rfind("command", 0) == 0;
+  auto precedes_keys = spec.has(flag::controls_transaction) || spec.name.starts_with("command");
   return {is_unable && !precedes_keys ? action::hang_up : action::serve};
 }
 
@@ -72,7 +72,7 @@ redirection::verdict redirection::move_slot_of(std::string_view key) {
     slots_ = std::make_unique<const served_slots>(find_served_slots(env));
   auto slot = protocol::slot_of(key);
   const auto* master = slots_->master_of(slot);
-  if (master == nullptr || master->name == env.opts().node || slots_for_->shunned.count(master->id) > 0)
+  if (master == nullptr || master->name == env.opts().node || slots_for_->shunned.contains(master->id))
     return {};
   has_moved_ = true;
   return {action::move, fmt::format("MOVED {} {}:{}", slot, master->host, master->resp_port)};

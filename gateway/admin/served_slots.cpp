@@ -16,8 +16,8 @@ std::vector<bool> nodes_for_clients(const environment& env, const cluster_view& 
   auto condition = env.condition();
   std::vector<bool> up, serving;
   for (const auto& node : view.nodes) {
-    up.push_back(names.empty() || names.count(node.name) > 0);
-    serving.push_back(up.back() && condition->shunned.count(node.id) == 0);
+    up.push_back(names.empty() || names.contains(node.name));
+    serving.push_back(up.back() && !condition->shunned.contains(node.id));
   }
   return contains(serving, true) ? serving : up;
 }

@@ -72,9 +72,9 @@ using prefix_set = decltype(tracking_options::prefixes);
 /// A member of the set that begins with `prefix`, or that `prefix` begins with.
 const std::string* find_overlap(const prefix_set& all, const std::string& prefix) {
   auto next = all.lower_bound(prefix);
-  if (next != all.end() && next->rfind(prefix, 0) == 0)
+  if (next != all.end() && next->starts_with(prefix))
     return &*next;
-  return next != all.begin() && prefix.rfind(*std::prev(next), 0) == 0 ? &*std::prev(next) : nullptr;
+  return next != all.begin() && prefix.starts_with(*std::prev(next)) ? &*std::prev(next) : nullptr;
 }
 
 unexpected prefixes_overlap(const std::string& one, std::string_view which, const std::string& other) {

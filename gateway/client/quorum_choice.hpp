@@ -12,7 +12,7 @@ struct quorum_choice {
 
   struct option {
     std::string_view name;
-    protocol::quorum_level quorum_choice::*level;
+    protocol::quorum_level quorum_choice::* level;
     bool is_for_writes, counts_owners;
 
     std::optional<protocol::quorum_level> parse(std::string_view text) const {

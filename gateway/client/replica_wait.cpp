@@ -43,7 +43,7 @@ void replica_wait::follow(const cluster_view& view, uint32_t partitions) {
 void replica_wait::begin(goal wanted, const cluster_view& view, const protocol::bucket& selected, uint32_t partitions) {
   follow(view, partitions);
   // One primary is always asked, so that the reply shows an owner that has failed since the last WAIT.
-  auto has_written = last_written_ && copies_.count(last_written_->bucket) > 0;
+  auto has_written = last_written_ && copies_.contains(last_written_->bucket);
   note_write(has_written ? *last_written_ : vnode_id{selected.id, selected.partition_of({}, partitions)}, partitions);
   goal_ = wanted;
   asked_at_us_.reset();

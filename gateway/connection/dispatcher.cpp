@@ -300,7 +300,7 @@ void dispatcher::run_unknown(const argument_views& args) {
 /// executed. @returns true if the client speaks HTTP.
 bool dispatcher::answer_http(const argument_views& args, writer& out) {
   auto is_request_line =
-      args.size() == 3 && args[2].substr(0, 5) == "HTTP/" && (current_ == nullptr || !current_->accepts(3));
+      args.size() == 3 && args[2].starts_with("HTTP/") && (current_ == nullptr || !current_->accepts(3));
   if (!is_request_line && !iequals(args[0], "post") && !iequals(args[0], "host:"))
     return false;
   client_.closing = true;

@@ -29,7 +29,7 @@ std::optional<busy_script> busy_scripts::oldest_function() const {
 
 bool busy_scripts::has_heard(node_id node) const {
   std::lock_guard lock{mutex_};
-  return by_node_.count(node) > 0;
+  return by_node_.contains(node);
 }
 
 void busy_scripts::set(node_id node, std::vector<busy_script> scripts) {

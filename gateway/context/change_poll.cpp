@@ -72,7 +72,7 @@ change_poll::next change_poll::take(protocol::feed_result found, const environme
     return acl::may_read_key(who, bucket, key, by);
   };
   auto has_matched = within_work_limit([&](work_meter& meter) {
-    erase_if(told.changes, [&](const protocol::change& x) {
+    std::erase_if(told.changes, [&](const protocol::change& x) {
       return x.what != protocol::change::kind::flush &&
              !((pattern_ == "*" || protocol::glob_matches(pattern_, x.key, meter)) && may_read(x.key));
     });

@@ -87,7 +87,7 @@ std::vector<node_id> channel_table::unsubscribed_peers(std::string_view channel,
   std::vector<node_id> peers;
   for (auto peer : complete_) {
     const auto& known = at_peers_.at(peer);
-    if (known[sharded ? subscription::shard : subscription::channel].count(channel) > 0)
+    if (known[sharded ? subscription::shard : subscription::channel].contains(channel))
       continue;
     const auto& patterns = known[subscription::pattern];
     auto matches = false;
@@ -104,7 +104,7 @@ std::vector<node_id> channel_table::unsubscribed_peers(std::string_view channel,
 commands::reply channel_table::describe(const commands::argument_views& args) const {
   using commands::reply;
   auto question = to_lower(args[1]);
-  auto kind = question.rfind("shard", 0) == 0 ? subscription::shard : subscription::channel;
+  auto kind = question.starts_with("shard") ? subscription::shard : subscription::channel;
   std::lock_guard lock{mutex_};
   if (question == "numpat")
     return reply::count(total_[subscription::pattern].size());
@@ -117,7 +117,7 @@ commands::reply channel_table::describe(const commands::argument_views& args) co
     return reply::array(std::move(items));
   }
   if (args.size() > 3)
-    return reply::error(commands::wrong_arity("pubsub|" + question).value().text);
+    return reply::error(commands::wrong_arity("pubsub|" + question).error().text);
   auto select = [&](work_meter& meter) {
     for (const auto& [name, listeners] : total_[kind])
       if (args.size() == 2 || protocol::glob_matches(args[2], name, meter))

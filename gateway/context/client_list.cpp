@@ -31,7 +31,7 @@ std::vector<client_list::client> client_list::all(const std::set<uint64_t>& ids)
   std::lock_guard lock(mutex_);
   std::vector<client> result;
   for (const auto& [id, x] : clients_)
-    if (!x.board->killed && (ids.empty() || ids.count(id) > 0))
+    if (!x.board->killed && (ids.empty() || ids.contains(id)))
       result.push_back({x.info, x.board->seen()});
   return result;
 }

@@ -68,7 +68,7 @@ public:
   std::atomic<bool> killed{false}; ///< By client_list::kill().
 
 private:
-  static constexpr uint64_t client_activity::*fields[] = {
+  static constexpr uint64_t client_activity::* fields[] = {
       &client_activity::last_us,       &client_activity::input_bytes,   &client_activity::output_bytes,
       &client_activity::output_memory, &client_activity::waiting_bytes, &client_activity::queued,
       &client_activity::blocked,       &client_activity::paused,        &client_activity::watched};

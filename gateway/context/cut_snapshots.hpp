@@ -30,7 +30,7 @@ public:
     auto found = ids_.find(partition);
     return found != ids_.end() ? found->second : "";
   }
-  bool is_beyond_cut(partition_id partition) const { return has_cut() && ids_.count(partition) == 0; }
+  bool is_beyond_cut(partition_id partition) const { return has_cut() && !ids_.contains(partition); }
 
   bool has_open() const { return !closings_.empty(); }
   /// Returns the queries that close up to `most` snapshots, also of earlier cuts.

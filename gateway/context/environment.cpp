@@ -54,7 +54,7 @@ void environment::set_view(cluster_view view) {
       hooks.tell_trackers(
           std::make_shared<const tracking_news>(tracking_news{{protocol::key_change::of_everything()}}));
     set_users(std::exchange(view.stored, {}), epoch);
-    std::atomic_store(&settings_, std::exchange(view.settings, cluster_view{}.settings));
+    settings_.store(std::exchange(view.settings, cluster_view{}.settings));
     if (old == nullptr || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
         old->owners != view.owners || old->whole_owners != view.whole_owners) {
       views_.push_back(std::make_unique<const cluster_view>(std::move(view)));
@@ -68,13 +68,14 @@ void environment::set_view(cluster_view view) {
 void environment::set_users(acl::stored_users stored, uint64_t epoch) {
   using gap = acl::user_table::gap;
   auto has_skipped = std::exchange(epoch_, epoch) + 1 < epoch;
-  if (users_ && users_->stored() == stored)
+  auto known = users();
+  if (known && known->stored() == stored)
     return;
   has_users_ = !stored.empty();
   auto missed = !ready() ? gap::start : has_skipped ? gap::epochs : gap::none;
-  auto next = users_ ? users_->successor(std::move(stored), missed)
-                     : acl::user_table{std::move(stored), opts_.recovery_password, opts_.disabled};
-  std::atomic_store(&users_, std::make_shared<const acl::user_table>(std::move(next)));
+  auto next = known ? known->successor(std::move(stored), missed)
+                    : acl::user_table{std::move(stored), opts_.recovery_password, opts_.disabled};
+  users_.store(std::make_shared<const acl::user_table>(std::move(next)));
   users_version_.fetch_add(1, std::memory_order_release);
   hooks.follow_users();
 }
@@ -104,7 +105,7 @@ bool environment::take_place() {
 }
 
 void environment::set_condition(const protocol::node_condition& condition) {
-  std::atomic_store(&condition_, std::make_shared<const protocol::node_condition>(condition));
+  condition_.store(std::make_shared<const protocol::node_condition>(condition));
   ready_ = !condition.starting;
   drained_ = condition.refuses_clients();
 }
@@ -127,7 +128,7 @@ std::string environment::not_ready_for(std::string_view name_or_db) const {
   auto now = condition();
   auto cure = now->unserved.find(bucket->id);
   if (cure == now->unserved.end())
-    return now->unwritable.count(bucket->id) > 0 ? "BUSY " + now->unwritable.at(bucket->id) : "";
+    return now->unwritable.contains(bucket->id) ? "BUSY " + now->unwritable.at(bucket->id) : "";
   return "NOQUORUM this node reaches too few members to serve the bucket" +
          (cure->second.empty() ? "" : ", which waits for " + cure->second);
 }

@@ -49,13 +49,13 @@ public:
   /// Thread-safe.
   void set_view(cluster_view view);
   /// The ring's users and settings. They can be large, so the views that are kept do not hold them.
-  std::shared_ptr<const acl::user_table> users() const { return std::atomic_load(&users_); }
+  std::shared_ptr<const acl::user_table> users() const { return users_.load(); }
   /// Grows after users() has changed. It is cheap enough for every command.
   uint64_t users_version() const { return users_version_.load(std::memory_order_acquire); }
   /// True while clients wait, because this node may have missed a change of users (return_watch.hpp).
   bool doubts_users(uint64_t now_us) const { return has_users_ && now_us > users_trusted_until_us; }
   bool doubts_users() const { return has_users_ && doubts_users(steady_us()); }
-  shared_settings settings() const { return std::atomic_load(&settings_); }
+  shared_settings settings() const { return settings_.load(); }
   /// Returns an empty string if the setting is not set.
   std::string setting(const std::string& name) const;
   /// False if clients are to see one server instead of a Redis Cluster.
@@ -74,7 +74,7 @@ public:
   }
 
   /// Thread-safe.
-  std::shared_ptr<const protocol::node_condition> condition() const { return std::atomic_load(&condition_); }
+  std::shared_ptr<const protocol::node_condition> condition() const { return condition_.load(); }
   void set_condition(const protocol::node_condition& condition);
   /// The parts of the condition that every command looks at. A node that steps aside counts as drained.
   bool ready() const { return ready_.load(); }
@@ -134,14 +134,14 @@ public:
 private:
   void set_users(acl::stored_users stored, uint64_t epoch);
 
-  std::shared_ptr<const protocol::node_condition> condition_;
+  std::atomic<std::shared_ptr<const protocol::node_condition>> condition_;
   std::atomic<bool> ready_{false}, drained_{false}, has_users_{false};
   options opts_;
   std::mutex mutex_;                                       ///< Serializes set_view().
   std::vector<std::unique_ptr<const cluster_view>> views_; ///< All views so far. They are small and change rarely.
   std::atomic<const cluster_view*> view_;
-  shared_settings settings_;
-  std::shared_ptr<const acl::user_table> users_;
+  std::atomic<shared_settings> settings_;
+  std::atomic<std::shared_ptr<const acl::user_table>> users_;
   std::atomic<uint64_t> users_version_{0};
   uint64_t epoch_ = 0; ///< The epoch of the newest view.
 };

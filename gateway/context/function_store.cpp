@@ -59,7 +59,7 @@ std::optional<callable_function> find_function(const ring_settings& settings, st
 std::vector<function_library> stored_libraries(const ring_settings& settings) {
   std::vector<function_library> all;
   auto prefix = library_setting("");
-  for (const auto* x = settings.lower_bound(prefix); x != settings.end() && x->first.rfind(prefix, 0) == 0; ++x) {
+  for (const auto* x = settings.lower_bound(prefix); x != settings.end() && x->first.starts_with(prefix); ++x) {
     auto& library = all.emplace_back();
     library.name = x->first.substr(prefix.size());
     library.code = read_library(x->second, [&](auto name, auto flags, auto description) {

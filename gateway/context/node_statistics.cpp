@@ -22,14 +22,14 @@ node_statistics::node_statistics(size_t threads) : at_reset_(every_command().siz
     threads_.push_back(std::make_unique<statistics>(every_command().size()));
 }
 
-uint64_t node_statistics::total(counter statistics::*field) const {
+uint64_t node_statistics::total(counter statistics::* field) const {
   uint64_t sum = 0;
   for (const auto& one : threads_)
     sum += ((*one).*field).get();
   return sum;
 }
 
-uint64_t node_statistics::per_second(pace statistics::*field, uint64_t now_us) const {
+uint64_t node_statistics::per_second(pace statistics::* field, uint64_t now_us) const {
   uint64_t sum = 0;
   for (const auto& one : threads_)
     sum += ((*one).*field).per_second(now_us);
@@ -71,7 +71,7 @@ error_counts::by_command node_statistics::all_errors() const {
 }
 
 void node_statistics::reset(node_facts& facts) {
-  static constexpr counter statistics::*fields[] = {
+  static constexpr counter statistics::* fields[] = {
       &statistics::commands, &statistics::requests,  &statistics::batches,
       &statistics::errors,   &statistics::found,     &statistics::missing,
       &statistics::bytes_in, &statistics::bytes_out, &statistics::slow_clients};

@@ -21,11 +21,11 @@ public:
   statistics& of_thread(size_t i) { return *threads_[i]; }
   size_t threads() const { return threads_.size(); }
   /// The sum over all threads since the start.
-  uint64_t total(counter statistics::*field) const;
+  uint64_t total(counter statistics::* field) const;
   /// The sum over all threads since the start or the last CONFIG RESETSTAT.
-  uint64_t recent(counter statistics::*field) const { return total(field) - (at_reset_.*field).get(); }
+  uint64_t recent(counter statistics::* field) const { return total(field) - (at_reset_.*field).get(); }
   /// The rate per second over all threads, averaged over about 1.6 s.
-  uint64_t per_second(pace statistics::*field, uint64_t now_us) const;
+  uint64_t per_second(pace statistics::* field, uint64_t now_us) const;
   command_totals total_of(const command& x) const;
   command_totals recent_of(const command& x) const;
   std::map<std::string, uint64_t, std::less<>> recent_errors() const;

@@ -77,7 +77,7 @@ std::optional<cursor_place> scan_cursors::find(uint64_t cursor) {
 
 bool scan_cursors::lacks(uint64_t cursor) {
   std::lock_guard lock{mutex_};
-  return names_key(cursor) && positions_.count(cursor) == 0;
+  return names_key(cursor) && !positions_.contains(cursor);
 }
 
 scan_place scan_cursors::place_of(uint64_t cursor, bucket_id bucket) {

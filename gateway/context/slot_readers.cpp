@@ -42,7 +42,7 @@ bool slot_readers::insert(origin x) {
 
 std::string slot_readers::add(const client_info& client, std::string_view own_host) {
   auto seen_as = client_host(client);
-  auto is_local = client.on_unix_socket || seen_as.substr(0, 4) == "127." || seen_as == "::1";
+  auto is_local = client.on_unix_socket || seen_as.starts_with("127.") || seen_as == "::1";
   std::string added;
   std::lock_guard lock{mutex_};
   for (auto host : {seen_as, is_local ? own_host : seen_as})
@@ -67,7 +67,7 @@ std::string slot_readers::encoded() const {
 
 bool slot_readers::has(const client_info& client) const {
   std::lock_guard lock{mutex_};
-  return known_.count({origin_hash(client_host(client)), application_hash(client)}) > 0;
+  return known_.contains({origin_hash(client_host(client)), application_hash(client)});
 }
 
 bool slot_readers::has_host_of(const client_info& client) const {

@@ -130,7 +130,7 @@ private:
   void add_slow_members() {
     constexpr size_t lines_max = 3;
     auto slow = members_;
-    erase_if(slow, [](const json& m) { return !m.contains("slow"); });
+    std::erase_if(slow, [](const json& m) { return !m.contains("slow"); });
     name_list names;
     for (const auto& m : slow) {
       names.push_back(text_in(m, "name"));
@@ -148,7 +148,7 @@ private:
     lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
     if (m.contains("unfit"))
       add(level::warning, name + " is unfit", text_in(m, "unfit"));
-    if (why.find("requests go through") != std::string::npos && text_in(m, "state") == "up")
+    if (why.contains("requests go through") && text_in(m, "state") == "up")
       add(level::warning, "the link to " + name + " is broken", why);
     if (field_in(m, "drained") == true)
       add(level::warning, name + " is drained", "it serves no clients until `crema ctl undrain " + name + "`");
@@ -211,8 +211,7 @@ private:
       parts.push_back("too few owners are in sync, so writes fail for " + keys("read_only"));
     auto cure = text_in(strong, "waits_for");
     auto is_said = [&cure](const finding& x) {
-      return x.text.find(cure) != std::string::npos ||
-             (x.brief == cure.substr(0, cure.find(' ')) + " is slow" && cure.find(';') == std::string::npos);
+      return x.text.contains(cure) || (x.brief == cure.substr(0, cure.find(' ')) + " is slow" && !cure.contains(';'));
     };
     if (!cure.empty() && none_of(found_, is_said))
       parts.push_back("waiting for " + cure);
@@ -308,7 +307,7 @@ private:
         add(level::note, text);
     add_field(level::note, "placement", "");
     if (auto wait = text_in(field_in(status_, "stop_check"), "cluster");
-        !lacks_members_ && wait.find("catching up") != std::string::npos)
+        !lacks_members_ && wait.contains("catching up"))
       add(level::note, wait);
     if (auto count = number_in(counters_, "hint_writes"); count > 0)
       add(level::note, fmt::format("this node keeps {} for owners that could not be reached", counted(count, "write")));

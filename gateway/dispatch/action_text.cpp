@@ -21,7 +21,7 @@ std::string_view show_argument(const argument_views& args, size_t i) { return ar
 
 /// A word that is no rule may be a password without its sign.
 std::string_view show_acl_rule(const argument_views& args, size_t i) {
-  auto is_known = i == 2 || args[i].find_first_of("+-~%&(") == 0 || args[i].rfind("bucket:", 0) == 0 ||
+  auto is_known = i == 2 || args[i].find_first_of("+-~%&(") == 0 || args[i].starts_with("bucket:") ||
                   is_listed_word(args[i], "on off nopass reset resetpass allkeys resetkeys allchannels resetchannels "
                                           "allcommands nocommands allbuckets resetbuckets clearselectors");
   return is_known && args[i].find_first_of("><#!") == std::string_view::npos ? args[i] : hidden_argument;
@@ -29,7 +29,7 @@ std::string_view show_acl_rule(const argument_views& args, size_t i) {
 
 std::string_view show_setting(const argument_views& args, size_t i) {
   auto name = i % 2 == 1 ? to_lower(args[i - 1].substr(0, 64)) : "";
-  return name.find("pass") == std::string::npos && name.find("auth") == std::string::npos ? args[i] : hidden_argument;
+  return !name.contains("pass") && !name.contains("auth") ? args[i] : hidden_argument;
 }
 
 std::string_view show_first_name(const argument_views& args, size_t i) { return i < 4 ? args[i] : hidden_argument; }
@@ -40,7 +40,7 @@ std::string_view show_option(const argument_views& args, size_t i) {
 
 /// The first line of a library has its name.
 std::string_view show_library(const argument_views& args, size_t i) {
-  return args[i].rfind("#!", 0) == 0 ? args[i].substr(0, args[i].find('\n')) : show_option(args, i);
+  return args[i].starts_with("#!") ? args[i].substr(0, args[i].find('\n')) : show_option(args, i);
 }
 
 struct action_row {

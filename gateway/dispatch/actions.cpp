@@ -44,12 +44,12 @@ public:
     auto code = reply.substr(0, reply.find_first_of(" \r"));
     if (code == "*-1" || code == "_") // A watched key has changed.
       return;
-    if (code.substr(0, 1) != "-")
+    if (!code.starts_with("-"))
       return record("");
     // The error of a flush goes on behind these words if an earlier step has removed keys.
-    auto is_refusal = told.status == errc::ok || told.status == errc::bad_request ||
-                      reply.find("nothing was done\r") != std::string_view::npos;
-    if (!is_refusal || reply.find(phrase::outcome_unknown) != std::string_view::npos)
+    auto is_refusal =
+        told.status == errc::ok || told.status == errc::bad_request || reply.contains("nothing was done\r");
+    if (!is_refusal || reply.contains(phrase::outcome_unknown))
       record(fmt::format("failed with {}, but may have had an effect: ", code.substr(1)));
   }
 
@@ -72,7 +72,7 @@ void record_action(const call& c, std::string_view reply) {
     return;
   if (c.asked)
     record_at_reply(c, std::move(*x));
-  else if (reply.substr(0, 1) != "-")
+  else if (!reply.starts_with("-"))
     c.env.opts().events->record(std::move(*x));
 }
 

@@ -56,7 +56,7 @@ unexpected needs_strong_bucket(std::string_view what, std::string_view or_else) 
 }
 
 std::optional<std::string> need_of_strong_bucket(std::string_view error) {
-  if (error.find(" needs a strong bucket") == std::string_view::npos)
+  if (!error.contains(" needs a strong bucket"))
     return std::nullopt;
   return std::string{error.substr(0, error.find(": SELECT"))};
 }

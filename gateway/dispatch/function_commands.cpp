@@ -21,8 +21,7 @@ using library_edit = std::function<result<std::string>(settings_draft&, const li
 void edit_libraries(call& c, bool is_lenient, const library_edit& apply) {
   auto with = [&](bool lenient) -> settings_edit {
     return [apply, lenient, facts = c.env.opts().facts](settings_draft& settings) {
-      return apply(
-          settings, [&facts](const std::string& code) { return facts->compile_library(code); }, lenient);
+      return apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); }, lenient);
     };
   };
   edit_settings(c, is_lenient ? with(true) : once_per_master(c, with(false), with(true)));

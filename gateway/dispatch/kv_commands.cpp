@@ -114,7 +114,7 @@ result<void> run_kv_get(call& c) {
   c.requests.ask(c, std::move(request),
                  on_success([where = vnode_of(c), mark = context_mark_of(c), with_ttl, with_times](completion& done) {
                    if (holds_collection(done.reply))
-                     return done.out.error(commands::wrong_type().value().text);
+                     return done.out.error(commands::wrong_type().error().text);
                    done.out.array(2 + (with_ttl ? 1 : 0) + (with_times ? 1 : 0));
                    done.out.bulk(protocol::encode_context(where, done.reply.context, mark));
                    write_values(done.out, done.reply.values);
@@ -169,7 +169,7 @@ result<void> run_kv_version(call& c) {
     if (!with_values)
       return out.bulk(found.version);
     if (found.holds)
-      return is_convergent ? write_whole_collection(out, found) : out.error(commands::wrong_type().value().text);
+      return is_convergent ? write_whole_collection(out, found) : out.error(commands::wrong_type().error().text);
     out.array(3);
     out.bulk(found.version);
     write_values(out, found.values);

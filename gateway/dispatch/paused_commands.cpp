@@ -12,8 +12,7 @@ namespace {
 
 /// A script whose first line has this word in any other place than its flags does not run at all.
 bool declares_no_writes(std::string_view script) {
-  return script.substr(0, 2) == "#!" &&
-         script.substr(0, script.find('\n')).find(commands::script_flags.front()) != std::string_view::npos;
+  return script.starts_with("#!") && script.substr(0, script.find('\n')).contains(commands::script_flags.front());
 }
 
 /// A script or function that does not exist counts as writing, because it may be loaded before it runs.
@@ -47,9 +46,8 @@ bool has_queued_write(const transaction& multi) {
   for (size_t i = 0; i < multi.commands.size(); ++i)
     if (is_queued_write(multi.commands.args(i)))
       return true;
-  return std::any_of(multi.own.begin(), multi.own.end(), [](const auto& x) {
-    return is_queued_write({x.args.begin(), x.args.end()});
-  });
+  return std::any_of(multi.own.begin(), multi.own.end(),
+                     [](const auto& x) { return is_queued_write({x.args.begin(), x.args.end()}); });
 }
 
 } // namespace

@@ -54,7 +54,7 @@ result<declared_keys> check_keys(const call& c, declared_keys keys = {}) {
       first_slot = protocol::slot_of(keys.first);
       tagged = prefix_through_tag(keys.first);
     }
-    return (tagged.empty() || key.substr(0, tagged.size()) != tagged) && protocol::slot_of(key) != first_slot;
+    return (tagged.empty() || !key.starts_with(tagged)) && protocol::slot_of(key) != first_slot;
   };
   c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
     auto key = c.args[i];
@@ -67,7 +67,7 @@ result<declared_keys> check_keys(const call& c, declared_keys keys = {}) {
       keys.crosses = place_of(c, key).partition != place_of(c, keys.first).partition;
     }
   });
-  return checked.map([keys] { return keys; });
+  return checked.transform([keys] { return keys; });
 }
 
 /// For a later WAIT.
@@ -220,7 +220,7 @@ public:
     if (found.condition_failed)
       return found;
     auto& items = answer.items;
-    if (constexpr std::string_view oom = "OOM "; answer.what == answer_kind::error && answer.text.rfind(oom, 0) == 0)
+    if (constexpr std::string_view oom = "OOM "; answer.what == answer_kind::error && answer.text.starts_with(oom))
       return fail(errc::no_space, answer.text.substr(oom.size()));
     if (answer.what == answer_kind::error)
       return fail(errc::storage_failure, std::move(answer.text));

@@ -277,7 +277,7 @@ result<void> quorum_read(call& c, std::string selection) {
   if (c.spec.has(flag::returns_values)) {
     c.requests.ask(c, std::move(request), on_success([](completion& done) {
                      if (holds_collection(done.reply))
-                       return done.out.error(commands::wrong_type().value().text);
+                       return done.out.error(commands::wrong_type().error().text);
                      done.reply.values.empty() ? done.out.null() : done.out.bulk(done.text());
                    }));
     return {};

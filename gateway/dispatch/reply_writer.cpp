@@ -17,9 +17,9 @@ using reply_kind = commands::reply::kind;
 /// A primary of an older release does not know the commands that came later.
 void write_error_reply(writer& out, std::string_view text) {
   constexpr std::string_view unknown = "ERR unknown command '";
-  if (text.substr(0, unknown.size()) != unknown || text.back() != '\'')
+  if (!text.starts_with(unknown) || text.back() != '\'')
     return out.error(text);
-  out.error(commands::unfinished_upgrade(text.substr(unknown.size(), text.size() - unknown.size() - 1)).value().text);
+  out.error(commands::unfinished_upgrade(text.substr(unknown.size(), text.size() - unknown.size() - 1)).error().text);
 }
 
 bool nests_pairs(reply_kind what, bool resp3) { return what == (resp3 ? reply_kind::pairs : reply_kind::entries); }

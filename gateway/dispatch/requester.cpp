@@ -245,7 +245,7 @@ void requester::run_abandoned_before(uint64_t sequence) {
 
 void requester::complete_abandoned(place at, client_reply& reply) {
   auto may_publish = pipeline_.pops().awaits_script(at.sequence);
-  auto has_messages = deferred_.count(at.sequence) > 0;
+  auto has_messages = deferred_.contains(at.sequence);
   auto has_committed = has_messages && reply.status == errc::ok && !reply.values.empty() &&
                        !protocol::strong::items_of_array(reply.values.front().value).empty();
   pipeline_.pops().on_reply(at.sequence, reply);

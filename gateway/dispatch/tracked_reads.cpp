@@ -34,7 +34,7 @@ void add_stand_ins(std::vector<std::string_view>& read, const std::vector<std::s
 void track_command(const call& c) {
   if (c.asked && !c.spec.has(flag::runs_script) && c.client.tracking.remembers_reads())
     track_keys(c, c.spec, c.args);
-  if (!c.client.multi.open && c.spec.name.rfind("client|", 0) != 0)
+  if (!c.client.multi.open && !c.spec.name.starts_with("client|"))
     c.client.tracking.caching = false;
 }
 

@@ -148,7 +148,7 @@ read_step restart_read(const protocol::bucket& bucket, uint32_t partitions, key_
 
 read_step after_page_error(const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
                            const std::string& error) {
-  auto too_big = error.rfind("TOOBIG", 0) == 0;
+  auto too_big = error.starts_with("TOOBIG");
   if (!too_big || what.page.limit == 1)
     return failed_read(make_problem(too_big ? "too_big" : "failed", error));
   what.page.limit = std::max<uint64_t>(what.page.limit / 8, 1);

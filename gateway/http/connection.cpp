@@ -151,7 +151,7 @@ std::optional<problem> connection::check_form() {
   if (route_ == nullptr)
     return make_problem("no_such_path", "there is nothing at " + where_.path.substr(0, 256));
   auto method = text_of(r.method_string());
-  if ((", " + std::string(route_->methods) + ",").find(", " + method + ",") == std::string::npos)
+  if (!(", " + std::string(route_->methods) + ",").contains(", " + method + ","))
     return make_problem("wrong_method", fmt::format("{} is not for {} (allowed: {})", method.substr(0, 32),
                                                     route_->path, route_->methods));
   if (auto expected = r[field::expect]; !expected.empty() && !beast::iequals(expected, "100-continue"))

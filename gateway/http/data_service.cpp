@@ -26,7 +26,7 @@ std::string to_text(const ordered_json& json) { return json_text(json) + "\n"; }
 
 /// "\"abc\"", "W/\"abc\"" -> "abc"; "*" stays. @returns nothing if it is something else, or several.
 std::optional<std::string> entity_tag(std::string_view text) {
-  if (text.substr(0, 2) == "W/")
+  if (text.starts_with("W/"))
     text.remove_prefix(2);
   if (text.empty() || text == "*")
     return std::string{text};
@@ -41,7 +41,7 @@ std::optional<std::string> if_match_of(const request& asked) {
     return "";
   auto text = header(asked, field::if_match);
   auto tag = entity_tag(text);
-  return tag == "" || text.substr(0, 2) == "W/" ? std::nullopt : tag;
+  return tag == "" || text.starts_with("W/") ? std::nullopt : tag;
 }
 
 /// Reads the method, the key, the conditions and the body.
@@ -235,13 +235,13 @@ namespace {
 
 /// Several values of one key: as JSON or, if the client asks for that, as they are.
 response siblings(const request& asked, const std::vector<client_value>& values, uint64_t now_ms) {
-  if (header(asked, field::accept).find("multipart/mixed") == std::string::npos)
+  if (!header(asked, field::accept).contains("multipart/mixed"))
     return make_response(asked, status::multiple_choices, "application/json",
                          to_text({{"siblings", siblings_json(values, now_ms)}}));
   std::string boundary = "crema"; // Of which no value has a line.
   auto is_in_a_value = [&] {
     for (const auto& v : values)
-      if (v.value.find("--" + boundary) != std::string::npos)
+      if (v.value.contains("--" + boundary))
         return true;
     return false;
   };

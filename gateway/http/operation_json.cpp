@@ -212,7 +212,7 @@ key_operation parse_operation(const json& x) {
 /// The result is no list and no object if the body is malformed or too large.
 std::variant<json, problem> json_in(const request& asked) {
   // No page of another site can send this type without asking first.
-  if (auto type = asked[field::content_type]; type.substr(0, 16) != "application/json")
+  if (auto type = asked[field::content_type]; !type.starts_with("application/json"))
     return make_problem("wrong_type", "the body is to be JSON");
   if (asked.count(field::if_match) + asked.count(field::if_none_match) > 0)
     return make_problem("bad_parameter", "a POST takes no conditions in its headers (allowed: if_match and "
@@ -241,7 +241,7 @@ std::variant<std::vector<key_operation>, problem> operations_in(const request& a
     }
     const auto& last = result.back();
     auto writes = last.what != key_operation::kind::get;
-    if (written.count(last.key) > 0 || (writes && read.count(last.key) > 0))
+    if (written.contains(last.key) || (writes && read.contains(last.key)))
       return make_problem(
           "bad_request", fmt::format("operation {} is about a key that another one writes: their order is not promised",
                                      result.size()));

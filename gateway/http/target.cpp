@@ -55,7 +55,7 @@ const std::string* target::parameter(std::string_view name) const {
 std::optional<target> parse_target(std::string_view text) {
   target result;
   for (std::string_view scheme : {"http://", "https://"})
-    if (text.substr(0, scheme.size()) == scheme) {
+    if (text.starts_with(scheme)) {
       text.remove_prefix(scheme.size());
       auto end = std::min(text.find_first_of("/?"), text.size());
       result.authority = text.substr(0, end);

@@ -29,7 +29,7 @@ public:
   void on_reply(client_reply&& reply);
   /// True if the connection has a blocking command, and no attempt of it is open.
   bool is_waiting(client_socket& socket) const { return has(socket) && clients_.is_waiting(ids_.at(&socket)); }
-  bool has(client_socket& socket) const { return ids_.count(&socket) > 0; }
+  bool has(client_socket& socket) const { return ids_.contains(&socket); }
   /// Null if the connection has no blocking command.
   const commands::arguments* command_of(client_socket& socket) const {
     return has(socket) ? clients_.command_of(ids_.at(&socket)) : nullptr;

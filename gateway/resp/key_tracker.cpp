@@ -24,7 +24,7 @@ const std::string* prefix_of(const tracking_options& options, const std::string&
   if (after == options.prefixes.begin())
     return nullptr;
   const auto& prefix = *std::prev(after);
-  return key.compare(0, prefix.size(), prefix) == 0 ? &prefix : nullptr;
+  return key.starts_with(prefix) ? &prefix : nullptr;
 }
 
 void write_invalidation(writer& out, const invalidation& x) {
@@ -76,7 +76,7 @@ void key_tracker::follow_options(client_socket& s) {
 
 void key_tracker::forget_reads(client_socket& s) {
   auto id = s.info().id;
-  if (s.closing() || trackers_.count(id) == 0)
+  if (s.closing() || !trackers_.contains(id))
     return;
   table_.remove(id);
   show_totals();
@@ -206,7 +206,7 @@ void key_tracker::invalidate_everything() {
 
 void key_tracker::send(client_socket& s, invalidation x) {
   auto id = s.info().id;
-  if (s.nothing_in_flight() && held_.count(id) == 0)
+  if (s.nothing_in_flight() && !held_.contains(id))
     return emit(s, std::move(x));
   auto& held = held_[id];
   held.bytes += sizeof(held_invalidation) + protocol::memory_of(x.keys);

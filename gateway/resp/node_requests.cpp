@@ -40,7 +40,7 @@ client_reply failed_reply(errc why, std::string text) {
 
 /// A refused topology order is answered with an object whose first field is "error". Other answers may be large.
 client_reply topology_reply(std::string text) {
-  auto tree = text.rfind(R"({"error":)", 0) == 0 ? parse_json(text) : nlohmann::json{};
+  auto tree = text.starts_with(R"({"error":)") ? parse_json(text) : nlohmann::json{};
   if (tree.is_object() && tree["error"].is_string())
     return failed_reply(tree.contains("outdated") ? errc::stale_epoch : errc::bad_request,
                         tree["error"].get<std::string>());
@@ -157,7 +157,7 @@ struct node_visitor {
       constexpr std::string_view code = "NOQUORUM ";
       if (count)
         answer(reply_with_count(*count));
-      else if (why.rfind(code, 0) == 0)
+      else if (why.starts_with(code))
         answer(failed_reply(errc::no_quorum, why.substr(code.size())));
       else
         answer(failed_reply(errc::storage_failure, why.empty() ? "the keys cannot be counted" : why));

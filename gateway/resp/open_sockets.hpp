@@ -35,7 +35,7 @@ public:
     if (!has_ended_any_)
       return false;
     std::lock_guard lock{mutex_};
-    return sockets_.count(socket) == 0;
+    return !sockets_.contains(socket);
   }
 
 private:

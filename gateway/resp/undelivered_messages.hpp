@@ -22,7 +22,7 @@ public:
   }
   /// @pre there is one.
   message take_first() {
-    erase_if(taken_, [this](const auto& x) { return x.second <= delivered_; });
+    std::erase_if(taken_, [this](const auto& x) { return x.second <= delivered_; });
     ++delivered_;
     std::lock_guard lock{mutex_};
     auto first = std::move(waiting_.front());
@@ -30,7 +30,7 @@ public:
     return first;
   }
   /// True if the client has already taken the message that take_first() has returned last.
-  bool is_taken_by(uint64_t client) const { return taken_.count(client) > 0; }
+  bool is_taken_by(uint64_t client) const { return taken_.contains(client); }
   /// The messages that this client has not taken yet.
   std::vector<message> take_for(uint64_t client) {
     std::lock_guard lock{mutex_};

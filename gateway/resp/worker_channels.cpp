@@ -61,7 +61,7 @@ void worker::pass_on(const published& x, const by_subscription<listeners>& to) {
     s->log_drop("one of its patterns takes too long to match");
   told.insert(dropped.begin(), dropped.end());
   for (auto* s : told) {
-    s->closing() || dropped.count(s) > 0 ? s->close() : s->pump(); // A subscriber that does not read is not waited for.
+    s->closing() || dropped.contains(s) ? s->close() : s->pump(); // A subscriber that does not read is not waited for.
     if (s->finished())
       destroy(*s);
   }

@@ -65,7 +65,7 @@ void worker::await_revoked_writes(std::function<void()> then) {
   post([this, then = std::move(then)] {
     follow_users();
     auto have_ended = [this] {
-      erase_if(revoked_, [](const auto& x) {
+      std::erase_if(revoked_, [](const auto& x) {
         auto& s = *x.first;
         return !s.has_abandoned_requests() && (s.has_answered_before(x.second) || !s.has_write_in_flight());
       });

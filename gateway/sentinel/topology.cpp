@@ -46,7 +46,7 @@ std::vector<std::string> known_master_names(const environment& env, const sentin
   std::set<std::string> names{state.usage.names.begin(), state.usage.names.end()};
   auto settings = env.settings();
   for (const auto& [setting, value] : *settings)
-    if (setting.rfind(monitored_prefix, 0) == 0)
+    if (setting.starts_with(monitored_prefix))
       names.emplace(setting.substr(monitored_prefix.size()));
   return {names.begin(), names.end()};
 }

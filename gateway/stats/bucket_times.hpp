@@ -8,6 +8,7 @@
 
 #include <array>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -24,7 +25,7 @@ struct coarse_duration {
   static constexpr size_t bounds = (last - first) / step + 1;
 
   static size_t of(uint64_t micros) {
-    auto power = 63U - static_cast<unsigned>(__builtin_clzll(micros | 1));
+    auto power = static_cast<unsigned>(std::bit_width(micros | 1)) - 1;
     return power < first ? 0 : power >= last ? bounds : (power - first) / step + 1;
   }
   static uint64_t bound(size_t i) { return uint64_t{1} << (first + i * step); }

@@ -26,7 +26,7 @@ void hot_keys::add(bucket_id bucket, std::string_view key, uint64_t requests) {
     return;
   std::pair name{bucket, std::string{key}};
   std::lock_guard lock{mutex_};
-  if (keys_.size() < keys_max || keys_.count(name) > 0)
+  if (keys_.size() < keys_max || keys_.contains(name))
     keys_[std::move(name)].requests += requests;
 }
 

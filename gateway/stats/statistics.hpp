@@ -57,7 +57,7 @@ public:
       found = by_code_.emplace(by_code_.size() < codes_max ? code : "OTHER", 0).first;
     found->second += times;
     std::pair<std::string, std::string_view> pair{found->first, command};
-    auto has_room = since_start_.size() < pairs_max || since_start_.count(pair) > 0;
+    auto has_room = since_start_.size() < pairs_max || since_start_.contains(pair);
     since_start_[has_room ? std::move(pair) : std::pair{"OTHER", ""}] += times;
   }
   void add_to(std::map<std::string, uint64_t, std::less<>>& sum) const {

@@ -67,7 +67,7 @@ register_attempt::phase register_attempt::on_accepted(node_id from, const vote_a
 std::vector<node_id> register_attempt::silent() const {
   const auto& heard = phase_ == phase::preparing ? promised_ : accepted_;
   std::vector<node_id> all;
-  std::copy_if(voters_.begin(), voters_.end(), std::back_inserter(all), [&](node_id n) { return heard.count(n) == 0; });
+  std::copy_if(voters_.begin(), voters_.end(), std::back_inserter(all), [&](node_id n) { return !heard.contains(n); });
   return all;
 }
 

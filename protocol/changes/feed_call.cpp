@@ -93,7 +93,7 @@ void feed_call::survey_owners(size_t index, bool is_new, const partition_survey&
   std::stable_partition(x.sources.begin(), x.sources.end(), [&](const auto& source) { return !lacks_some(source); });
   // A cut-off owner may be far behind. The others could then have trimmed what the consumer would need again.
   if (survey.is_cut_off && !result_.cursor.is_reachable)
-    erase_if(x.sources, lacks_some);
+    std::erase_if(x.sources, lacks_some);
   if (x.sources.empty()) {
     x.cause = "this node reaches no majority, and no owner that has what the consumer was given: use another node";
     return;

@@ -51,7 +51,7 @@ result<void> go_on_listing(leaderless_source& source, page_filler& filler, chang
     is_at_end = filler.takes_listed(key, object.size());
     if (!is_at_end || object.empty())
       return is_at_end;
-    read = source.change_of(std::string{key}, object).map([&](change x) {
+    read = source.change_of(std::string{key}, object).transform([&](change x) {
       x.what == change::kind::gone ? filler.pass_gap() : filler.add(std::move(x));
     });
     return read.has_value();

@@ -25,7 +25,7 @@ void causes::add(const dot& id, timestamp time) {
 }
 
 void causes::forget(timestamp settled) {
-  erase_if(latest, [settled](const write& x) { return x.time <= settled; });
+  std::erase_if(latest, [settled](const write& x) { return x.time <= settled; });
 }
 
 dot_clock causes::needed_before(const dot& id) const {

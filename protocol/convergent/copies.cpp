@@ -36,7 +36,7 @@ struct slot_forms {
 /// Adds the elected form of each cell, or of each run, to `elected`. @returns false if a vote is undecided.
 template <class Part>
 bool elect_forms(const slot_name& name, const std::map<dot, std::vector<Part>>& all,
-                 std::vector<Part> slot_content::*parts, const form_vote& vote, slot_content& elected) {
+                 std::vector<Part> slot_content::* parts, const form_vote& vote, slot_content& elected) {
   for (const auto& [id, forms] : all) {
     std::vector<uint64_t> hashes;
     for (const auto& x : forms) {

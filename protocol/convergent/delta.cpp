@@ -102,7 +102,7 @@ private:
     auto next = std::move(runs.front());
     runs.erase(runs.begin());
     if (planted(bug::total_from_read))
-      erase_if(runs, [](const run& x) { return x.is_live(); });
+      std::erase_if(runs, [](const run& x) { return x.is_live(); });
     next.id = given_.id;
     next.last.counter = given_.id.counter;
     next.last.time = given_.time;

@@ -207,7 +207,7 @@ private:
     if (!found_.runs.empty() || any_of(found_.cells, is_opposite) ||
         static_cast<size_t>(count_if(found_.cells, stays)) >= cells_max)
       return false;
-    erase_if(found_.cells, stays);
+    std::erase_if(found_.cells, stays);
     written_ = {{{{}, 0, view_.now_ms, 0, false, *change.outranked, copy_, change.bound}}};
     end_slot(name, true, true);
     return true;

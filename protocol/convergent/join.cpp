@@ -110,7 +110,7 @@ void add_shared_slot(join_side& a, join_side& b, slot_writer& out) {
   auto is_collected = [&](const run& x) {
     return b.content.find_run(x.id) == nullptr && b.has_collected(slot.name, x);
   };
-  erase_if(runs, is_collected);
+  std::erase_if(runs, is_collected);
   for (const auto& x : b.content.runs)
     if (a.content.find_run(x.id) != nullptr || !a.has_collected(slot.name, x))
       a.content.join_run(x);

@@ -101,7 +101,7 @@ std::optional<std::string> strip(std::string_view object, const dot_clock& clock
       return !x.is_live() &&
              (last_change_of(x) <= horizon || (drops_final && x.is_final && has_all_increments(clock, x)));
     };
-    erase_if(content.runs, is_settled);
+    std::erase_if(content.runs, is_settled);
     out.add(slot.name, content, slot.seen);
   }
   return in.ok() ? std::optional{out.take_stored()} : std::nullopt;

@@ -67,7 +67,7 @@ commands::reply execute_all(recorder& copy, const std::vector<commands::argument
   auto answer = commands::reply::array({});
   for (size_t i = 0, bytes = 0; i < all.size(); ++i)
     if (bytes += answer.items.emplace_back(copy.execute(all[i])).bytes(); bytes > commands::exchange_bytes_max)
-      throw commands::request_aborted{commands::too_large_a_reply().value().text};
+      throw commands::request_aborted{commands::too_large_a_reply().error().text};
   return answer;
 }
 

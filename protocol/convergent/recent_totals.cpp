@@ -94,7 +94,7 @@ recent_totals::totals& recent_totals::totals_of(std::string name, uint64_t now_m
       known = std::move(found->second);
     young_bytes_ += sizeof *at + at->first.size() + known.size() * sizeof(total);
   }
-  erase_if(known, [now_ms](const total& x) { return x.until_ms <= now_ms; });
+  std::erase_if(known, [now_ms](const total& x) { return x.until_ms <= now_ms; });
   return known;
 }
 

@@ -117,8 +117,8 @@ struct slot_content {
   /// Asks `keeps` once for each cell and live run, and drops all other runs. @returns false if nothing is left.
   template <class Predicate>
   bool keep_items(Predicate keeps) {
-    erase_if(cells, [&](const cell& x) { return !keeps(x); });
-    erase_if(runs, [&](const run& x) { return !x.is_live() || !keeps(x); });
+    std::erase_if(cells, [&](const cell& x) { return !keeps(x); });
+    std::erase_if(runs, [&](const run& x) { return !x.is_live() || !keeps(x); });
     return !cells.empty() || !runs.empty();
   }
 };

@@ -36,7 +36,7 @@ void summary::join(const summary& other) {
   totals.bytes -= std::min(totals.bytes, other.totals.bytes);
   totals.add(other.totals);
   auto is_missing = [&other](uint64_t x) { return std::count(other.witnesses.begin(), other.witnesses.end(), x) == 0; };
-  erase_if(witnesses, is_missing);
+  std::erase_if(witnesses, is_missing);
   has_all_effects = false;
   is_joined = true;
   is_extended |= other.is_extended;

@@ -74,7 +74,7 @@ std::optional<std::string> without_collected(std::string_view object, std::strin
       return x.is_live() && other_clock.contains(x.last_write()) &&
              none_of(kept.runs, [&x](const run& y) { return y.id == x.id; });
     };
-    erase_if(content.runs, is_collected);
+    std::erase_if(content.runs, is_collected);
     out.add(slot.name, content, slot.seen);
   }
   return in.ok() && beside.ok() ? std::optional{out.take_stored()} : std::nullopt;

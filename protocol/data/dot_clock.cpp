@@ -218,9 +218,8 @@ std::vector<dot_range> dot_clock::missing_from(const dot_clock& other) const {
   const entry nothing;
   for (const auto& mine : entries_) {
     const auto* theirs = other.find(mine.replica);
-    difference(mine, theirs != nullptr ? *theirs : nothing, [&](interval x) {
-      missing.push_back({mine.replica, x.first, x.last});
-    });
+    difference(mine, theirs != nullptr ? *theirs : nothing,
+               [&](interval x) { missing.push_back({mine.replica, x.first, x.last}); });
   }
   return missing;
 }
@@ -233,7 +232,7 @@ void dot_clock::subtract(const dot_clock& other) {
       else
         mine.subtract(*theirs);
     }
-  erase_if(entries_, [](const entry& x) { return x.empty(); });
+  std::erase_if(entries_, [](const entry& x) { return x.empty(); });
 }
 
 void dot_clock::meet(const dot_clock& other) {

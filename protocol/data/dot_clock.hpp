@@ -83,7 +83,6 @@ public:
   uint64_t hash() const;
 
   friend bool operator==(const dot_clock& a, const dot_clock& b);
-  friend bool operator!=(const dot_clock& a, const dot_clock& b) { return !(a == b); }
 
 private:
   struct interval {

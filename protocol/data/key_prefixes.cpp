@@ -41,7 +41,7 @@ size_t shared_path_bytes(std::string_view a, std::string_view b) {
   return static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
 }
 
-bool path_leads_to(std::string_view start, std::string_view path) { return path.substr(0, start.size()) == start; }
+bool path_leads_to(std::string_view start, std::string_view path) { return path.starts_with(start); }
 
 } // namespace
 

@@ -173,14 +173,14 @@ siblings_object without_known(siblings_object expanded, const dot_clock& mine) {
   };
   std::copy_if(expanded.siblings.begin(), expanded.siblings.end(), std::back_inserter(expanded.amendments),
                [&](const sibling& s) { return known(s) && !mine.contains(s.last_write().id); });
-  erase_if(expanded.siblings, known);
+  std::erase_if(expanded.siblings, known);
   return expanded;
 }
 
 // -- Reading --
 
 void keep_live_siblings(siblings_view& object, uint64_t now_ms) {
-  erase_if(object.siblings, [now_ms](const sibling_view& x) { return expired(x.expires_at, now_ms); });
+  std::erase_if(object.siblings, [now_ms](const sibling_view& x) { return expired(x.expires_at, now_ms); });
   std::sort(object.siblings.begin(), object.siblings.end(),
             [](const auto& a, const auto& b) { return a.time > b.time; });
 }

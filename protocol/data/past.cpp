@@ -246,8 +246,9 @@ dot_clock past::of_partition(vnode_id where) const {
 
 bool past::part::forget(timestamp settled, const dot_clock* everywhere) {
   std::pair before{writes.size(), rest.size()};
-  erase_if(writes,
-           [&](const write& w) { return w.time <= settled || (everywhere != nullptr && everywhere->contains(w.id)); });
+  std::erase_if(writes, [&](const write& w) {
+    return w.time <= settled || (everywhere != nullptr && everywhere->contains(w.id));
+  });
   if (everywhere != nullptr)
     rest.subtract(*everywhere);
   if (newest <= settled)
@@ -271,7 +272,7 @@ past::origin_map past::origins() const {
 /// A filter cannot forget single keys. It starts afresh once all its writes are forgotten.
 void past::drop_unused_filters() {
   auto used = origins();
-  erase_if(filters_, [&used](const auto& x) { return used.count(x.first) == 0; });
+  std::erase_if(filters_, [&used](const auto& x) { return !used.contains(x.first); });
   for (auto& [from, x] : filters_)
     if (!used.at(from))
       x.marks = {};

@@ -94,7 +94,7 @@ public:
   }
   template <class Predicate>
   void forget_summaries(Predicate is_needless) {
-    erase_if(summaries_, is_needless);
+    std::erase_if(summaries_, is_needless);
   }
   /// Replaces the entries that are in `writes` by one summary per bucket, in all buckets or `only` in one.
   void summarize(const node_set& present, timestamp time, const std::map<vnode_id, dot_clock>& writes,
@@ -103,8 +103,8 @@ public:
   template <class Predicate>
   void keep_buckets(Predicate exists) {
     forget_summaries([&exists](const write_summary& x) { return !exists(x.bucket); });
-    erase_if(parts_, [&](const auto& p) { return !exists(p.first.bucket); });
-    erase_if(filters_, [&](const auto& x) { return !exists(x.first.first); });
+    std::erase_if(parts_, [&](const auto& p) { return !exists(p.first.bucket); });
+    std::erase_if(filters_, [&](const auto& x) { return !exists(x.first.first); });
   }
   /// Drops each write that loses to another write of the same key. Siblings stay: a write does not always replace the
   /// writes that its predecessor replaced.

@@ -25,6 +25,7 @@
 #include "protocol/data/past.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 namespace crema::protocol {
@@ -41,7 +42,7 @@ constexpr size_t filter_count_bits = 16;
 /// ascend.
 size_t filter_bits_per_id(replica_id largest, uint64_t count) {
   auto values = (UINT64_MAX - largest) / count;
-  return values > 0 ? 63 - static_cast<size_t>(__builtin_clzll(values)) : 0;
+  return values > 0 ? static_cast<size_t>(std::bit_width(values)) - 1 : 0;
 }
 
 /// Appends nothing if there is too little room above the last id, which is all but impossible for a random one.
@@ -197,7 +198,7 @@ private:
     uint64_t little_endian = 0; // One load: this runs for each entry whenever an object is decoded.
     if (i < ids_.size() / id_bytes)
       std::memcpy(&little_endian, ids_.data() + i * id_bytes, id_bytes);
-    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? little_endian : __builtin_bswap64(little_endian);
+    return std::endian::native == std::endian::little ? little_endian : std::byteswap(little_endian);
   }
   timestamp time() {
     auto age = number();

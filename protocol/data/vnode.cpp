@@ -329,7 +329,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   }
   result.past_stays = !x->past.empty() && due == past_due;
   auto had_values = !x->siblings.empty();
-  erase_if(x->siblings, [&](const sibling& s) {
+  std::erase_if(x->siblings, [&](const sibling& s) {
     return expired(s.expires_at, expired_ms) && clock_.contains(s.id) && s.amended_by.time <= horizon;
   });
   x->amendments.clear();

@@ -13,7 +13,7 @@ std::string keys_in_words(const key_ranges& lost, const key_remnants& remnants) 
   };
   auto in_words = [&](const std::string& first, const std::string& end) {
     if (end == first + '\0')
-      return (remnants.count(first.substr(1)) > 0 ? "some members of the key " : "the key ") + shown(first);
+      return (remnants.contains(first.substr(1)) ? "some members of the key " : "the key ") + shown(first);
     return "the keys from " + shown(first) + (end.front() == key_tag ? " to " + shown(end) : " on");
   };
   auto keys = lost.common_with(all_points(key_tag));

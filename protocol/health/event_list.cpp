@@ -10,8 +10,7 @@ event printable(event x) {
   for (auto* field : {&x.text, &x.user, &x.address, &x.node}) {
     if (auto limit = field == &x.text ? event_list::text_bytes_max : event_list::name_bytes_max; field->size() > limit)
       *field = field->substr(0, limit - 3) + "...";
-    std::replace_if(
-        field->begin(), field->end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+    std::replace_if(field->begin(), field->end(), [](char c) { return c < ' ' || c > '~'; }, '?');
   }
   return x;
 }

@@ -13,7 +13,7 @@ namespace crema::protocol {
 namespace {
 
 std::function<bool(node_id)> is_one_of(const std::set<node_id>& nodes) {
-  return [&nodes](node_id x) { return nodes.count(x) > 0; };
+  return [&nodes](node_id x) { return nodes.contains(x); };
 }
 
 void append_part(std::string& text, const char* separator, const std::string& part) {
@@ -57,7 +57,7 @@ node_standing standing_among(const ring& ring, const std::set<node_id>& up) {
 
 /// A vacated member that is back votes again at once. A node whose disk hangs cannot store the epoch that says so.
 bool serve_by_themselves(const ring& ring, const node_facts& facts, const std::set<node_id>& peers) {
-  auto is_back = [&peers](const member& m) { return m.state == member_state::vacated && peers.count(m.id) > 0; };
+  auto is_back = [&peers](const member& m) { return m.state == member_state::vacated && peers.contains(m.id); };
   if (facts.fault.why.empty() || none_of(ring.members, is_back))
     return standing_among(ring, peers) != node_standing::cut_off;
   auto later = ring;
@@ -74,7 +74,7 @@ bool another_zone_serves_better(const ring& ring, const node_facts& facts) {
     });
   };
   return !has_local_quorums(facts.self) && any_of(ring.members, [&](const member& m) {
-    return m.votes() && facts.up.count(m.id) > 0 && facts.drained.count(m.id) == 0 && facts.fault_of(m.id).empty() &&
+    return m.votes() && facts.up.contains(m.id) && !facts.drained.contains(m.id) && facts.fault_of(m.id).empty() &&
            has_local_quorums(m.id);
   });
 }
@@ -82,7 +82,7 @@ bool another_zone_serves_better(const ring& ring, const node_facts& facts) {
 std::string addresses_for_clients(const ring& ring, const node_facts& facts, const std::set<node_id>& peers) {
   std::string text;
   for (const auto& m : ring.members) {
-    if (peers.count(m.id) == 0 || facts.drained.count(m.id) > 0 || m.state == member_state::joining ||
+    if (!peers.contains(m.id) || facts.drained.contains(m.id) || m.state == member_state::joining ||
         m.state == member_state::gone)
       continue;
     append_part(text, ", ", m.name + " at " + address_text(m.host, m.resp_port));
@@ -103,7 +103,7 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
   for (const auto& m : ring.members)
     if (auto down = facts.down.find(m.id); down != facts.down.end() && !m.is_vacated())
       append_part(missing, ", ",
-                  m.name + " (" + (facts.damaged.count(m.id) > 0 ? "its data is damaged" : down->second) + ")");
+                  m.name + " (" + (facts.damaged.contains(m.id) ? "its data is damaged" : down->second) + ")");
   if (!missing.empty())
     return "no quorum: cannot reach " + missing;
   if (!strong_outage.empty())
@@ -116,7 +116,7 @@ std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::
 /// their partitions lack keys, so this may also name one that is served.
 bool depends_on_damaged_nodes(const ring& ring, const bucket& bucket, const node_facts& facts) {
   return !facts.damaged.empty() && any_of(ring.roles, [&](const auto& x) {
-    return x.first.bucket == bucket.id && x.second.in_sync.size() == 1 && facts.damaged.count(x.second.primary) > 0;
+    return x.first.bucket == bucket.id && x.second.in_sync.size() == 1 && facts.damaged.contains(x.second.primary);
   });
 }
 
@@ -132,7 +132,7 @@ std::string outage_by_damage(const ring& ring, const node_facts& facts) {
 std::string with_damaged_absentees(const ring& ring, const node_facts& facts, const std::string& cure) {
   std::vector<std::string> names;
   for (const auto& m : ring.members)
-    if (facts.damaged.count(m.id) > 0 && facts.up.count(m.id) == 0 && !m.is_vacated())
+    if (facts.damaged.contains(m.id) && !facts.up.contains(m.id) && !m.is_vacated())
       names.push_back(m.name);
   return names.empty() || cure.empty() ? cure : cure_of_damage(names) + ", or else " + cure;
 }
@@ -143,7 +143,7 @@ std::string node_facts::fault_of(node_id node) const {
   if (node == self)
     return fault.why;
   auto found = unfit_peers.find(node);
-  return found != unfit_peers.end() && up.count(node) > 0 ? found->second : "";
+  return found != unfit_peers.end() && up.contains(node) ? found->second : "";
 }
 
 std::set<node_id> node_facts::able(const ring& ring) const {
@@ -217,7 +217,7 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
     if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
       holders.assign(roles->second.in_sync.begin(), roles->second.in_sync.end());
     if (auto lacking = incomplete.find({bucket.id, partition}); lacking != incomplete.end())
-      erase_if(holders, is_one_of(lacking->second));
+      std::erase_if(holders, is_one_of(lacking->second));
     auto live = std::min(wanted, static_cast<size_t>(count_if(holders, is_one_of(able))));
     if (wanted - live >= worst.wanted - worst.live)
       worst = {live, wanted};
@@ -228,7 +228,7 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
 node_condition assess(const ring& ring, const node_facts& facts) {
   node_condition x;
   x.starting = facts.starting;
-  x.drained = facts.drained.count(facts.self) > 0;
+  x.drained = facts.drained.contains(facts.self);
   x.fault = facts.fault;
 
   // Unfit peers do not lower the standing: clients of a cluster whose disks all hang have nowhere better to go.
@@ -250,7 +250,7 @@ node_condition assess(const ring& ring, const node_facts& facts) {
       continue;
     const auto& cure = x.unserved[b.id] =
         b.has_primaries() ? cure_of_bucket(ring, b, facts) : cure_of_faults(ring, facts);
-    if (b.has_primaries() && x.strong_outage.empty() && ring.roles.count(strong_vnodes(ring, b).front()) > 0)
+    if (b.has_primaries() && x.strong_outage.empty() && ring.roles.contains(strong_vnodes(ring, b).front()))
       x.strong_outage = "bucket " + b.name + " has no quorum" + (cure.empty() ? "" : ", and waits for " + cure);
   }
   if (x.strong_outage.empty())
@@ -261,7 +261,7 @@ node_condition assess(const ring& ring, const node_facts& facts) {
     x.no_quorum = why_no_quorum(ring, facts, x.strong_outage);
 
   for (auto node : facts.up)
-    if (fit.count(node) == 0 || facts.drained.count(node) > 0)
+    if (!fit.contains(node) || facts.drained.contains(node))
       x.shunned.insert(node);
   fit.erase(facts.self);
   x.others = addresses_for_clients(ring, facts, fit);

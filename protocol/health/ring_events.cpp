@@ -30,7 +30,7 @@ std::vector<event> events_between(const ring& before, const ring& after, node_id
     const auto* b = after.find_bucket(vnode.bucket);
     if (former == nullptr || b == nullptr || b->stage != bucket_stage::serving)
       continue;
-    auto was_deposed = roles.deposed.count(former->id) > 0 || after.find(former->id) == nullptr;
+    auto was_deposed = roles.deposed.contains(former->id) || after.find(former->id) == nullptr;
     auto& taken = by_former_primary[{was_deposed ? event_kind::failover : event_kind::handover, former->name}];
     ++taken.partitions;
     if (taken.buckets.empty() || taken.buckets.back() != b->name)

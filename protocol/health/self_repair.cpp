@@ -74,7 +74,7 @@ public:
 private:
   bool vouches_for(node_id node, vnode_id vnode) const {
     auto found = sound_.find(node);
-    return found != sound_.end() && found->second->complete.count(vnode) > 0;
+    return found != sound_.end() && found->second->complete.contains(vnode);
   }
 
   std::string lack_of_in_sync_replica(vnode_id vnode) const {
@@ -89,7 +89,7 @@ private:
     if (sound_in_sync(vnode) == 0)
       return " has no sound replica in sync" + waiting_for({others.begin(), others.end()});
     // This node may be alone in knowing an epoch that dropped the others. The failover brings that to light.
-    return roles.in_sync.count(self_) > 0 ? " has not failed over yet" : "";
+    return roles.in_sync.contains(self_) ? " has not failed over yet" : "";
   }
 
   std::string waiting_for(const std::vector<node_id>& nodes) const {

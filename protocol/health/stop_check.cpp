@@ -22,7 +22,7 @@ bool is_counted_on(const ring& ring, const member& m) {
 }
 
 std::string catching_up(const member& m, const node_facts& facts) {
-  return m.name + " is catching up" + (facts.damaged.count(m.id) > 0 ? ", and lacks keys that damage has taken" : "");
+  return m.name + " is catching up" + (facts.damaged.contains(m.id) ? ", and lacks keys that damage has taken" : "");
 }
 
 /// Two kinds of partitions are not this node's fault: those that it is only about to own, and those without a primary.
@@ -36,14 +36,14 @@ std::string own_obstacle_to_stop(const ring& ring, const node_facts& facts, cons
   if (me->state == member_state::joining)
     return me->name + " is joining";
   for (const auto& [vnode, roles] : ring.roles)
-    if (roles.in_sync.count(me->id) == 0 && facts.up.count(roles.primary) > 0) {
+    if (!roles.in_sync.contains(me->id) && facts.up.contains(roles.primary)) {
       const auto* b = ring.find_bucket(vnode.bucket);
       if (b == nullptr || !ring.owns(me->id, vnode.partition, *b))
         continue;
       if (auto next = owners_to_be(ring, vnode); std::count(next.begin(), next.end(), me->id) > 0)
         return catching_up_in(*me, *b);
     }
-  return backlog.has_caught_up && facts.able(ring).count(me->id) > 0 ? "" : catching_up(*me, facts);
+  return backlog.has_caught_up && facts.able(ring).contains(me->id) ? "" : catching_up(*me, facts);
 }
 
 /// The epochs are compared last: a fault or a change makes new ones, and is the reason that the operator needs to see.
@@ -53,19 +53,19 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
   for (const auto& m : ring.members) {
     if (m.id == facts.self || !is_counted_on(ring, m))
       continue;
-    if (epochs.count(m.id) == 0)
-      return m.name + (facts.up.count(m.id) > 0 ? " is reached only through another node" : " is down");
+    if (!epochs.contains(m.id))
+      return m.name + (facts.up.contains(m.id) ? " is reached only through another node" : " is down");
     if (auto fault = facts.fault_of(m.id); !fault.empty())
       return m.name + " is unfit: " + fault;
-    if (facts.drained.count(m.id) > 0)
+    if (facts.drained.contains(m.id))
       return m.name + " is drained";
-    if (facts.avoided_by.count(m.id) > 0)
+    if (facts.avoided_by.contains(m.id))
       return m.name + " finds this node too slow";
-    if (able.count(m.id) == 0)
+    if (!able.contains(m.id))
       return m.name + " has a new data directory, which is not admitted yet";
   }
   for (const auto& m : ring.members)
-    if (facts.damaged.count(m.id) > 0 && is_counted_on(ring, m))
+    if (facts.damaged.contains(m.id) && is_counted_on(ring, m))
       return m.name + " has damaged data";
   if (facts.has_slow_links)
     return "the links are too slow for peers.failover_ms";
@@ -81,9 +81,9 @@ std::string replica_obstacle_to_stop(const ring& ring, const node_facts& facts, 
   for (const auto& b : ring.buckets) {
     if (!b.has_primaries())
       continue;
-    auto found = condition_of(ring, b, [&facts](node_id x) { return facts.up.count(x) > 0; });
+    auto found = condition_of(ring, b, [&facts](node_id x) { return facts.up.contains(x); });
     for (const auto& m : ring.members)
-      if (found.lagging.count(m.id) > 0)
+      if (found.lagging.contains(m.id))
         return catching_up_in(m, b);
     if (!found.without_quorum.empty())
       return "bucket " + b.name + " has a partition without a primary";
@@ -91,7 +91,7 @@ std::string replica_obstacle_to_stop(const ring& ring, const node_facts& facts, 
   if (!backlog.is_measured)
     return "the members have not compared their writes yet";
   for (const auto& m : ring.members)
-    if (backlog.behind.count(m.id) > 0)
+    if (backlog.behind.contains(m.id))
       return catching_up(m, facts);
   return {};
 }
@@ -105,7 +105,7 @@ std::string space_obstacle_to_stop(const ring& ring, const node_facts& facts, co
     if (some_have_room && disks.is_full(m.id) && is_counted_on(ring, m))
       return m.name + " takes no writes, because its disk is full";
   for (const auto& b : ring.buckets)
-    if (condition.unwritable.count(b.id) > 0)
+    if (condition.unwritable.contains(b.id))
       return ring.find(facts.self)->name + " is at its limit for tombstones in bucket " + b.name;
   return {};
 }

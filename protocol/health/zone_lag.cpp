@@ -13,10 +13,10 @@ void zone_lag::on_ring(const ring& known, time now) {
   for (const auto& [vnode, roles] : known.roles)
     if (const auto* b = known.find_bucket(vnode.bucket))
       for (auto node : owners_to_be(known, vnode))
-        if (roles.in_sync.count(node) == 0 && known.owns(node, vnode.partition, *b))
+        if (!roles.in_sync.contains(node) && known.owns(node, vnode.partition, *b))
           ++not_in_sync_[node].replicas;
   for (auto& [node, x] : not_in_sync_)
-    x.since = before.count(node) > 0 ? before[node].since : now;
+    x.since = before.contains(node) ? before[node].since : now;
 }
 
 std::map<std::string, zone_standing> zone_lag::by_zone(const ring& known, const std::set<node_id>& up,

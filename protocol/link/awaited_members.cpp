@@ -19,7 +19,7 @@ void awaited_members::begin(const ring& first, node_id self, monotonic now) {
 }
 
 void awaited_members::on_ring(const ring& older, const ring& newer, monotonic now) {
-  erase_if(until_, [&](const auto& x) { return newer.find(x.first) == nullptr; });
+  std::erase_if(until_, [&](const auto& x) { return newer.find(x.first) == nullptr; });
   for (const auto& m : newer.members)
     if (older.find(m.id) == nullptr)
       await(m.id, now);

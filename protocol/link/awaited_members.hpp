@@ -25,7 +25,7 @@ public:
   /// @returns those that have not come in time; they are awaited no longer.
   std::vector<node_id> give_up(monotonic now);
 
-  bool include(node_id node) const { return until_.count(node) > 0; }
+  bool include(node_id node) const { return until_.contains(node); }
   std::vector<node_id> among(const std::vector<node_id>& nodes) const;
 
 private:

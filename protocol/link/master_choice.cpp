@@ -43,10 +43,9 @@ void master_choice::give_way_to(const std::set<node_id>& preferred) {
   auto is_ahead = false;
   for (const auto& [peer, note] : peers_) {
     take_if_lower(note.ticket, next);
-    is_ahead = is_ahead || (preferred.count(peer) > 0 && note.ticket > own_.ticket);
+    is_ahead = is_ahead || (preferred.contains(peer) && note.ticket > own_.ticket);
   }
-  if (!is_ahead || preferred.count(self_) > 0 ||
-      (master_ == own_.ticket && preferred.count(holder_of_ticket(next)) == 0))
+  if (!is_ahead || preferred.contains(self_) || (master_ == own_.ticket && !preferred.contains(holder_of_ticket(next))))
     return;
   own_.ticket = 0;
   update();
@@ -80,7 +79,7 @@ void master_choice::update() {
     take_if_lower(note.ticket, own_.lowest);
   master_ = own_.lowest;
   for (const auto& [peer, note] : peers_) // A peer's word counts only for a node that this one does not hear.
-    if (auto holder = holder_of_ticket(note.lowest); holder != self_ && peers_.count(holder) == 0)
+    if (auto holder = holder_of_ticket(note.lowest); holder != self_ && !peers_.contains(holder))
       take_if_lower(note.lowest, master_);
   if (standing_ == node_standing::majority && master_ == own_.ticket)
     own_.floor = master_;

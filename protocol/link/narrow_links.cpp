@@ -41,7 +41,7 @@ void narrow_links::on_heartbeat(node_id node, std::chrono::nanoseconds round_tri
 
 uint64_t narrow_links::lowest_rate(monotonic now) {
   constexpr std::chrono::milliseconds backlog_kept{600};
-  erase_if(backlogs_, [&](const auto& x) { return now > x.second.seen + backlog_kept; });
+  std::erase_if(backlogs_, [&](const auto& x) { return now > x.second.seen + backlog_kept; });
   uint64_t rate = UINT64_MAX;
   for (const auto& [node, x] : backlogs_)
     rate = std::min(rate, x.rate);
@@ -64,7 +64,7 @@ std::map<node_id, size_t> narrow_links::on_tick(const std::set<node_id>& voters,
   troubled_ = now;
   // A link with the rate of the backlog takes 100 ms for this padding in each direction, which leases tolerate.
   probe wider{rate / 10 + 1, std::chrono::milliseconds{50}};
-  auto has_backlog = [this](node_id x) { return backlogs_.count(x) > 0 && backlogs_.at(x).rate <= rate_max; };
+  auto has_backlog = [this](node_id x) { return backlogs_.contains(x) && backlogs_.at(x).rate <= rate_max; };
   auto is_wider = [&](node_id x) { return !has_backlog(x) && links_[x].echo.meets(wider); };
   if (static_cast<size_t>(count_if(voters, is_wider)) >= std::max<size_t>(needed, 1))
     beaten_ = rate;
@@ -77,7 +77,7 @@ std::map<node_id, size_t> narrow_links::on_tick(const std::set<node_id>& voters,
     auto grown = x.echo.bytes * (x.echo.delay <= growing_delay_max ? probe_growth : 1);
     if (rate > beaten_ && !is_wider(node))
       due.insert({x.next_probe, {node, wider.bytes}});
-    else if (seeks_wide && late.count(node) == 0 && x.probes < tries_max)
+    else if (seeks_wide && !late.contains(node) && x.probes < tries_max)
       due.insert({x.next_probe, {node, std::clamp(grown, first_probe_bytes, wide.bytes)}});
   }
   std::map<node_id, size_t> paddings;

@@ -69,7 +69,7 @@ public:
   void ignore_window() { has_receipts_ = false; }
   /// False if a message of this size and partition can be sent without the queue.
   bool is_needed_for(uint32_t partition, size_t bytes, bool is_background = false) const {
-    return bytes > whole_bytes_max(is_background) || by_partition_.count(partition) > 0;
+    return bytes > whole_bytes_max(is_background) || by_partition_.contains(partition);
   }
 
 private:

@@ -11,7 +11,7 @@ namespace {
 
 template <class Nodes>
 size_t count_up(const Nodes& nodes, const std::set<node_id>& up) {
-  return static_cast<size_t>(count_if(nodes, [&up](node_id x) { return up.count(x) > 0; }));
+  return static_cast<size_t>(count_if(nodes, [&up](node_id x) { return up.contains(x); }));
 }
 
 bool primary_serves(const ring& ring, vnode_id vnode, const std::set<node_id>& up, bool has_majority) {
@@ -27,7 +27,7 @@ bool primary_serves(const ring& ring, vnode_id vnode, const std::set<node_id>& u
 
 /// Of a strong bucket: how many of its partitions take writes.
 size_t count_served(const ring& ring, const std::vector<vnode_id>& vnodes, const std::set<node_id>& up) {
-  auto has_majority = cure_of_minority(ring, [&up](node_id x) { return up.count(x) > 0; }).empty();
+  auto has_majority = cure_of_minority(ring, [&up](node_id x) { return up.contains(x); }).empty();
   return static_cast<size_t>(count_if(vnodes, [&](vnode_id x) { return primary_serves(ring, x, up, has_majority); }));
 }
 
@@ -42,7 +42,7 @@ local_reach reach_in_zone(const ring& ring, const bucket& bucket, const std::vec
   auto is_met = [&](const zone_demand& zone) {
     uint32_t local = 0;
     for (size_t i = 0; i < owners.size() && local < zone.required; ++i)
-      local += !zone.is_remote(i) && up.count(owners[i]) > 0 ? 1 : 0;
+      local += !zone.is_remote(i) && up.contains(owners[i]) ? 1 : 0;
     return local >= zone.required;
   };
   owner_set set{ring, bucket, *from, owners};

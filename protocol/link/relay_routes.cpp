@@ -51,7 +51,7 @@ void relay_routes::on_reached(node_id peer, std::vector<node_id> nodes) {
 }
 
 std::vector<relay_routes::change> relay_routes::update(monotonic now) {
-  erase_if(detours_, [](const auto& x) { return x.second.relays.empty(); });
+  std::erase_if(detours_, [](const auto& x) { return x.second.relays.empty(); });
   auto before = std::exchange(routes_, {});
   std::vector<change> changes;
   for (auto& [node, x] : detours_) {
@@ -60,13 +60,13 @@ std::vector<relay_routes::change> relay_routes::update(monotonic now) {
     if (now < since + delay_)
       continue;
     auto known = before.find(node);
-    auto still_works = known != before.end() && x.relays.count(known->second) > 0;
+    auto still_works = known != before.end() && x.relays.contains(known->second);
     auto via = routes_[node] = still_works ? known->second : *x.relays.begin();
     if (!still_works)
       changes.push_back({node, via});
   }
   for (const auto& [node, via] : before)
-    if (routes_.count(node) == 0)
+    if (!routes_.contains(node))
       changes.push_back({node, std::nullopt});
   return changes;
 }

@@ -37,7 +37,7 @@ public:
   /// Looks only at the nodes that need a route and can have one.
   std::vector<change> update(monotonic now);
 
-  bool is_up(node_id peer) const { return reached_by_.count(peer) > 0; }
+  bool is_up(node_id peer) const { return reached_by_.contains(peer); }
   /// From each node that has a route to its relay.
   const std::map<node_id, node_id>& routes() const { return routes_; }
 

@@ -86,7 +86,7 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
   auto pause = std::min(2 * (sending_gap - interval_of(p)), sending_gap);
   auto late = std::max(p.delay, pause) > (p.slow.persists() ? limit * 7 / 8 : limit);
   // The failover time is less than the eight round trips that the guide asks for.
-  auto lags = p.delay > (remote_.count(node) > 0 ? std::clamp(limits_.distance, limit / 3, limit) : limit / 3);
+  auto lags = p.delay > (remote_.contains(node) ? std::clamp(limits_.distance, limit / 3, limit) : limit / 3);
   if (late && p.lagging.persists()) // A link that was nearly full has overflowed, so this is unlikely to be a pause.
     p.slow.add(true, gap);
   p.lagging.add(lags, gap);
@@ -112,7 +112,7 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
 std::set<node_id> slow_peers::heard_voters(monotonic now) const {
   std::set<node_id> nodes;
   for (const auto& [node, p] : peers_)
-    if (voters_.count(node) > 0 && is_heard(p, now))
+    if (voters_.contains(node) && is_heard(p, now))
       nodes.insert(node);
   return nodes;
 }
@@ -133,7 +133,7 @@ std::set<node_id> slow_peers::late_peers(monotonic now) const {
 std::optional<slow_peers::monotonic> slow_peers::majority_delay(monotonic now) const {
   std::vector<monotonic> delays{monotonic{}};
   for (const auto& [node, p] : peers_)
-    if (voters_.count(node) > 0 && !is_late(p, now) && !p.slow.persists())
+    if (voters_.contains(node) && !is_late(p, now) && !p.slow.persists())
       delays.push_back(p.delay);
   if (delays.size() <= peers_needed() || planted(bug::slow_node_kept))
     return std::nullopt;
@@ -187,9 +187,9 @@ void slow_peers::judge(peer& p, std::optional<monotonic> majority, bool is_stead
 std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool may_be_narrow) {
   auto majority = majority_delay(now);
   // A verdict that stands needs less, so that one late heartbeat of a third node does not end it.
-  auto has_majority_without = [&](lateness peer::*kind) {
+  auto has_majority_without = [&](lateness peer::* kind) {
     return peers_needed() <= static_cast<size_t>(count_if(peers_, [&](const auto& x) {
-             return voters_.count(x.first) > 0 && is_heard(x.second, now) && !(x.second.*kind).persists();
+             return voters_.contains(x.first) && is_heard(x.second, now) && !(x.second.*kind).persists();
            }));
   };
   auto is_steady = has_majority_without(&peer::slow), others_keep_up = has_majority_without(&peer::lagging);

@@ -45,7 +45,7 @@ result<key_span> range_bounds::to_span() const {
                 "sorted in one partition");
   if ((from && after) || (to && before))
     return fail("a range has one lower bound (from or after) and one upper bound (to or before)");
-  auto has_prefix = [this](std::string_view key) { return key.substr(0, prefix.size()) == prefix; };
+  auto has_prefix = [this](std::string_view key) { return key.starts_with(prefix); };
   for (auto key : {from.value_or(after.value_or(prefix)), to.value_or(before.value_or(prefix))}) {
     if (key.size() > key_bytes_max)
       return fail("the prefix or a bound of the range is longer than " + std::to_string(key_bytes_max) + " bytes");

@@ -89,7 +89,7 @@ std::vector<address> address_book::places_of(const ring& now, const member& m) c
   };
   auto entry = entries_.find(m.id);
   auto said = filed_.find(m.id);
-  if (news_.count(m.id) > 0)
+  if (news_.contains(m.id))
     add(said->second);
   if (entry != entries_.end())
     add(entry->second.where);

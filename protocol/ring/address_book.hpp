@@ -24,7 +24,6 @@ struct address {
   friend bool operator==(const address& a, const address& b) {
     return std::tie(a.host, a.peer_port, a.resp_port) == std::tie(b.host, b.peer_port, b.resp_port);
   }
-  friend bool operator!=(const address& a, const address& b) { return !(a == b); }
   friend bool operator<(const address& a, const address& b) {
     return std::tie(a.host, a.peer_port, a.resp_port) < std::tie(b.host, b.peer_port, b.resp_port);
   }

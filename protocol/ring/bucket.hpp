@@ -68,7 +68,6 @@ struct quorums {
   friend bool operator==(const quorums& a, const quorums& b) {
     return a.n == b.n && a.r == b.r && a.w == b.w && a.zones == b.zones;
   }
-  friend bool operator!=(const quorums& a, const quorums& b) { return !(a == b); }
 };
 
 /// The part of a bucket in a sharding job (docs/internals/sharding.md). Clients know only buckets that are serving.
@@ -173,7 +172,6 @@ struct bucket {
                     b.ordered_pipelines, b.zones, b.primary_zone, b.stage, b.predecessor, b.shards, b.pr, b.pw,
                     b.keep_changes_s, b.keep_changes_bytes);
   }
-  friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };
 
 /// The bucket among `all` that replaces the one with this id. Null if there is none.

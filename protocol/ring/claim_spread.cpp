@@ -115,7 +115,7 @@ private:
 };
 
 /// Numbers names in the order of the first member that has them.
-counts numbered(const std::vector<member>& members, std::string member::*name) {
+counts numbered(const std::vector<member>& members, std::string member::* name) {
   std::map<std::string, uint32_t> numbers;
   counts result;
   for (const auto& m : members)

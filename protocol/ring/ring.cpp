@@ -115,7 +115,7 @@ const replica_group* ring::group_of(node_id node) const {
 }
 
 bool ring::joint(partition_id partition, copies n) const {
-  return joint() && !(n.of && unsettled.count({*n.of, partition}) > 0);
+  return joint() && !(n.of && unsettled.contains({*n.of, partition}));
 }
 
 std::vector<node_id> ring::also_written(partition_id partition, copies n) const {
@@ -182,7 +182,7 @@ bool operator==(const ring& a, const ring& b) {
 }
 
 bool ring::uses_eviction() const {
-  return settings.count(setting::maxmemory) > 0 || settings.count(setting::maxmemory_policy) > 0 ||
+  return settings.contains(setting::maxmemory) || settings.contains(setting::maxmemory_policy) ||
          any_of(buckets, [](const bucket& b) { return b.has_eviction_settings(); });
 }
 

@@ -57,7 +57,6 @@ struct member {
                         b.named) &&
            a.expelled == b.expelled;
   }
-  friend bool operator!=(const member& a, const member& b) { return !(a == b); }
 };
 
 /// Null if there is none. @pre `members` are sorted by id.
@@ -193,7 +192,7 @@ struct ring {
   /// an older ring.
   uint64_t last_vacating = 0;
 
-  bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
+  bool stores(const format_row& format) const { return settings.contains(format.setting); }
   bool uses_periods() const { return stores(stored_formats[stored_format::periods]); }
   /// True if it has a budget or an eviction policy.
   bool uses_eviction() const;

@@ -25,7 +25,7 @@ std::map<std::string_view, name_set> names_by_kind(const ring& x) {
   names["user"].insert("default");
   const std::string_view prefix = setting::library_prefix;
   for (const auto& [name, text] : x.settings)
-    if (name.substr(0, prefix.size()) == prefix)
+    if (name.starts_with(prefix))
       names["library name"].emplace(name.substr(prefix.size()));
   return names;
 }

@@ -27,7 +27,7 @@ public:
 
   /// Empty if there is no such setting.
   std::string_view text_of(std::string_view name) const;
-  size_t count(std::string_view name) const { return text_of(name).empty() ? 0 : 1; }
+  bool contains(std::string_view name) const { return !text_of(name).empty(); }
   const entry* lower_bound(std::string_view name) const;
   const entry* begin() const { return shared_ ? shared_->entries.data() : nullptr; }
   const entry* end() const { return begin() + size(); }
@@ -37,7 +37,6 @@ public:
   friend bool operator==(const ring_settings& a, const ring_settings& b) {
     return a.shared_ == b.shared_ || a.encoded() == b.encoded();
   }
-  friend bool operator!=(const ring_settings& a, const ring_settings& b) { return !(a == b); }
 
 private:
   struct content {

@@ -12,7 +12,7 @@ constexpr std::string_view bucket_setting_prefix = "bucket/";
 } // namespace
 
 bucket_budget budget_of(const bucket& b, const ring_settings& settings) {
-  if (b.has_eviction_settings() || !is_db_of_redis(b, settings) || settings.count(setting::served) == 0)
+  if (b.has_eviction_settings() || !is_db_of_redis(b, settings) || !settings.contains(setting::served))
     return {b.maxmemory, b.maxmemory_policy, false};
   bucket_budget shared;
   shared.is_shared = true;
@@ -36,7 +36,7 @@ std::string bucket_setting(bucket_id id, std::string_view name) {
   return std::string{bucket_setting_prefix}.append(std::to_string(id)).append("/").append(name);
 }
 
-bool is_bucket_setting(std::string_view name) { return name.rfind(bucket_setting_prefix, 0) == 0; }
+bool is_bucket_setting(std::string_view name) { return name.starts_with(bucket_setting_prefix); }
 
 bool set_bucket_setting(ring& x, std::string_view name, std::string_view value) {
   auto bytes = parse_whole<uint64_t>(value);

@@ -12,7 +12,7 @@ report_rank rank_of_reporter(const ring& now, node_id node, vnode_id vnode) {
   if (auto found = now.roles.find(vnode); found != now.roles.end()) {
     if (found->second.primary == node)
       return report_rank::primary;
-    return found->second.in_sync.count(node) > 0 ? report_rank::replica : report_rank::unusable;
+    return found->second.in_sync.contains(node) ? report_rank::replica : report_rank::unusable;
   }
   const auto* b = now.find_bucket(vnode.bucket);
   return b != nullptr && now.owns(node, vnode.partition, *b) ? report_rank::replica : report_rank::unusable;

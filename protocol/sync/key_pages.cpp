@@ -12,7 +12,7 @@ void drop_covered_fallbacks(std::vector<owners_page>& pages) {
   for (const auto& page : pages)
     if (!page.is_fallback)
       of_owners.push_back(page.clock);
-  erase_if(pages, [&](const owners_page& page) {
+  std::erase_if(pages, [&](const owners_page& page) {
     return page.is_fallback && any_of(of_owners, [&](const dot_clock& x) { return x.covers(page.clock); });
   });
 }

@@ -169,9 +169,8 @@ std::optional<std::string> scrub_judge::right_siblings(const std::vector<reading
     result.seen.join(r.siblings.seen); // The dots of the siblings that stay are taken out below.
   }
   for (const auto& [id, all] : forms) {
-    const auto* form = most_common(all, [](const sibling& s) {
-      return add_sibling(0, {s.id, s.time, s.expires_at, s.value});
-    });
+    const auto* form =
+        most_common(all, [](const sibling& s) { return add_sibling(0, {s.id, s.time, s.expires_at, s.value}); });
     if (form == nullptr)
       return std::nullopt;
     result.seen.remove(id);

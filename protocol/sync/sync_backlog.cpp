@@ -34,21 +34,21 @@ void sync_backlog::update(const sync_mirror& mirror) {
   }
   auto& goal = *goal_;
   // Peers report only on the vnodes that this node still has.
-  erase_if(goal, [&](const auto& x) { return mirror.own.count(x.first) == 0; });
+  std::erase_if(goal, [&](const auto& x) { return !mirror.own.contains(x.first); });
   behind_.clear();
   for (const auto& [node, writes] : lacking(mirror, goal))
-    if (node == mirror.self || up_.count(node) > 0)
+    if (node == mirror.self || up_.contains(node))
       behind_.insert(node);
   if (behind_.empty())
     goal.clear();
   if (is_confirmed_)
     return;
   auto is_stale = any_of(up_, [&](const auto& x) { return x.second.epoch > mirror.ring->epoch; });
-  has_caught_up_ = !is_stale && behind_.count(mirror.self) == 0 && incomplete_vnodes(mirror) == 0;
+  has_caught_up_ = !is_stale && !behind_.contains(mirror.self) && incomplete_vnodes(mirror) == 0;
   size_t up = 0, down = 0;
   for (const auto& m : mirror.ring->members)
     if (!m.is_vacated())
-      ++(m.id == mirror.self || up_.count(m.id) > 0 ? up : down);
+      ++(m.id == mirror.self || up_.contains(m.id) ? up : down);
   is_confirmed_ = has_caught_up_ && up > down;
 }
 

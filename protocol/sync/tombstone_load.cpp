@@ -13,7 +13,7 @@ bool is_worth_freeing(uint64_t bytes, const disk_state& disk) { return bytes > d
 std::string cure_of_tombstones(const ring& ring, const std::set<node_id>& absent) {
   std::vector<std::string> awaited;
   for (const auto& m : ring.members)
-    if (absent.count(m.id) > 0 && m.state != member_state::gone)
+    if (absent.contains(m.id) && m.state != member_state::gone)
       awaited.push_back(m.name);
   if (!awaited.empty())
     return "Start " + joined(awaited) + ", or run `crema ctl plan remove " +

@@ -20,7 +20,7 @@ std::set<std::string> zones_in_outage(const ring& known, const std::set<node_id>
   std::map<std::string, tally> zones;
   for (const auto& m : known.members) {
     auto& zone = zones[m.zone];
-    auto is_present = present.count(m.id) > 0;
+    auto is_present = present.contains(m.id);
     zone.has_newcomer = zone.has_newcomer || (is_present && m.state == member_state::joining);
     if (is_present || !(m.is_vacated() || m.state == member_state::gone)) {
       ++zone.members;
@@ -67,7 +67,7 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
   for (auto [node, state] : heard)
     if (state == fitness::unfit)
       present.erase(node);
-  auto can_vote = [&](node_id x) { return heard.count(x) > 0 && present.count(x) > 0; };
+  auto can_vote = [&](node_id x) { return heard.contains(x) && present.contains(x); };
   seen_.has_majority = cure_of_minority(known, can_vote).empty();
   auto outages = zones_in_outage(known, present);
   auto extended = [passed, pause_max](const std::map<node_id, time>& times, node_id node) {
@@ -76,18 +76,17 @@ const attendance& absence_watch::update(const ring& known, fitness own, time now
   };
   // A node that is slow itself finds no peer slow, so its own view must not bring a vacated member back.
   auto is_heard_by_majority = [&](node_id node) {
-    auto hears_it = [&](node_id x) { return x == self_ || x == node || hearers[node].count(x) > 0; };
+    auto hears_it = [&](node_id x) { return x == self_ || x == node || hearers[node].contains(x); };
     return cure_of_minority(known, hears_it).empty();
   };
   for (const auto& m : known.members) {
-    if (present.count(m.id) == 0) {
-      if (outages.count(m.zone) > 0)
+    if (!present.contains(m.id)) {
+      if (outages.contains(m.zone))
         seen_.in_outage.insert(m.id);
       auto outage_ends = before.in_outage.count(m.id) > seen_.in_outage.count(m.id);
       auto accrues = seen_.has_majority && before.has_majority && !outage_ends;
       seen_.absent_for[m.id] = accrues ? extended(before.absent_for, m.id) : time{};
-    } else if (heard.count(m.id) > 0 && heard[m.id] == fitness::fit &&
-               (!m.is_vacated() || is_heard_by_majority(m.id))) {
+    } else if (heard.contains(m.id) && heard[m.id] == fitness::fit && (!m.is_vacated() || is_heard_by_majority(m.id))) {
       seen_.fit_for[m.id] = extended(before.fit_for, m.id);
     }
   }

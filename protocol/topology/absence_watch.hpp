@@ -60,7 +60,7 @@ public:
     return last == heartbeats_.end() || has_fallen_silent(peer, now) ? std::nullopt : std::optional{last->second.state};
   }
   /// As of the last update.
-  bool is_absent(node_id node) const { return seen_.absent_for.count(node) > 0; }
+  bool is_absent(node_id node) const { return seen_.absent_for.contains(node); }
   /// Restarts the times of the members whose state or data directory has changed, as after a `cancel`.
   void on_epoch(const ring& before, const ring& after);
   /// To be called about once a second.

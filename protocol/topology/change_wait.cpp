@@ -39,7 +39,7 @@ private:
     const auto* m = now_.find(node);
     return m == nullptr || m->state == member_state::gone;
   }
-  bool is_absent(node_id node) const { return hindered_.absent.count(node) > 0; }
+  bool is_absent(node_id node) const { return hindered_.absent.contains(node); }
   std::string names_of(const std::set<node_id>& nodes) const {
     return joined(nodes, ", ", [this](node_id x) { return now_.find(x) != nullptr ? now_.find(x)->name : "?"; });
   }
@@ -57,7 +57,7 @@ private:
       found_.what = std::move(what);
   }
   void need(node_id node, const std::set<node_id>& unable) {
-    if (unable.count(node) > 0 && !is_gone(node))
+    if (unable.contains(node) && !is_gone(node))
       found_.stalled_by.insert(node);
   }
   template <class Nodes>
@@ -70,7 +70,7 @@ private:
     need(node, hindered_.without_room);
   }
 
-  bool cannot_give(node_id node) const { return is_absent(node) || hindered_.damaged.count(node) > 0; }
+  bool cannot_give(node_id node) const { return is_absent(node) || hindered_.damaged.contains(node); }
   template <class Nodes>
   void need_as_sources(const Nodes& nodes) {
     need_all(nodes);
@@ -109,7 +109,7 @@ private:
     full.insert(hindered_.without_room.begin(), hindered_.without_room.end());
     if (full.empty() || has_open_moves(now_))
       return lagging;
-    auto is_full = [&full](node_id x) { return full.count(x) > 0; };
+    auto is_full = [&full](node_id x) { return full.contains(x); };
     for (auto x = lagging.begin(); x != lagging.end();) {
       auto roles = now_.roles.find(x->first);
       if (roles != now_.roles.end() && !roles->second.unsure() &&
@@ -154,7 +154,7 @@ private:
   void await_absent_owners() {
     if (has_change_of_operator(now_))
       return;
-    auto is_away = [this](node_id x) { return !is_gone(x) && (is_absent(x) || state_.may_be_vacated.count(x) > 0); };
+    auto is_away = [this](node_id x) { return !is_gone(x) && (is_absent(x) || state_.may_be_vacated.contains(x)); };
     std::set<node_id> missed;
     for_each_leaderless([&](const bucket& b, partition_id partition) {
       auto owners = now_.owners_of(partition, b), next = now_.also_written(partition, b);
@@ -203,7 +203,7 @@ private:
       return;
     wait("what the new owners lack, from " + names_of(leaving));
     need_all(leaving);
-    auto hands_over = [&](node_id x) { return leaving.count(x) > 0 && !is_absent(x) && progress_of(x).former > 0; };
+    auto hands_over = [&](node_id x) { return leaving.contains(x) && !is_absent(x) && progress_of(x).former > 0; };
     if (none_of(leaving, hands_over))
       return;
     for_each_leaderless([&](const bucket& b, partition_id partition) {
@@ -248,7 +248,7 @@ std::set<node_id> members_stalling_jobs(const ring& now, const topology_state& s
   auto stalling = wait_of_change(now, state, hindered).value_or(change_wait{}).stalled_by;
   if (!now.sharding || now.sharding->paused)
     return stalling;
-  auto is_able = [&hindered](node_id x) { return hindered.absent.count(x) == 0 && hindered.slow.count(x) == 0; };
+  auto is_able = [&hindered](node_id x) { return !hindered.absent.contains(x) && !hindered.slow.contains(x); };
   for (auto id : {now.sharding->source, now.sharding->target})
     stalling.merge(condition_of(now, *now.find_bucket(id), is_able).awaited);
   return stalling;

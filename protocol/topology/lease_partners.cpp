@@ -6,7 +6,7 @@ lease_partners lease_partners_of(const ring& known, node_id self) {
   std::set<node_id> all, primaries;
   for (const auto& [vnode, roles] : known.roles) {
     const auto& bucket = *known.find_bucket(vnode.bucket);
-    if (roles.in_sync.count(self) == 0 && !known.holds(self, vnode.partition, bucket))
+    if (!roles.in_sync.contains(self) && !known.holds(self, vnode.partition, bucket))
       continue;
     auto holders = known.holders_of(vnode.partition, bucket);
     all.insert(holders.begin(), holders.end());

@@ -16,7 +16,7 @@ std::string pending_plans::add(const std::vector<topology_change>& changes, std:
   auto words = joined(changes, " + ", [](const topology_change& change) { return to_words(change); });
   auto bytes = plan ? encode_ring(plan->after) : "";
   auto id = std::to_string(100'000'000 + XXH3_64bits(bytes.data(), bytes.size()) % 900'000'000);
-  erase_if(plans_, [&id](const pending& x) { return x.id == id; });
+  std::erase_if(plans_, [&id](const pending& x) { return x.id == id; });
   if (plans_.size() == kept_max)
     plans_.pop_front();
   plans_.push_back({id, std::move(words), changes, std::move(plan), now});

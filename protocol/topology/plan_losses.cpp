@@ -38,9 +38,9 @@ public:
   }
 
 private:
-  bool is_gone(node_id node) const { return gone_.count(node) > 0; }
+  bool is_gone(node_id node) const { return gone_.contains(node); }
 
-  bool is_damaged(node_id node) const { return doubts_.damaged.count(node) > 0; }
+  bool is_damaged(node_id node) const { return doubts_.damaged.contains(node); }
 
   /// A later epoch needs the votes of a majority. It can drop any member from the owners and from the in-sync sets.
   bool may_be_outdated() const {
@@ -48,7 +48,7 @@ private:
     for (const auto& m : now_.members)
       if (m.votes()) {
         ++voters;
-        unconfirmed += is_gone(m.id) || doubts_.silent.count(m.id) > 0 || doubts_.ahead.count(m.id) > 0 ? 1 : 0;
+        unconfirmed += is_gone(m.id) || doubts_.silent.contains(m.id) || doubts_.ahead.contains(m.id) ? 1 : 0;
       }
     return 2 * unconfirmed > voters;
   }
@@ -75,7 +75,7 @@ private:
     auto missing = b.n != whole_group ? b.n - owners.size() : 0;
     acknowledgers x{{owners.begin(), owners.end()}, b.w > missing ? std::min(b.w - missing, owners.size()) : 1};
     for (const auto& m : now_.members) // Fallbacks, and former owners that a vacating did not wait for.
-      if (doubts_.emptied.count(m.id) == 0 && (b.sloppy || is_excused(now_, m.id, b, b.present(), owners.size())))
+      if (!doubts_.emptied.contains(m.id) && (b.sloppy || is_excused(now_, m.id, b, b.present(), owners.size())))
         x.nodes.insert(m.id);
     return x;
   }
@@ -84,13 +84,13 @@ private:
   bool confirms(node_id node, const bucket& b, partition_id partition) const {
     if (planted(bug::plan_trusts_survivors))
       return true;
-    if (doubts_.silent.count(node) > 0 || is_damaged(node))
+    if (doubts_.silent.contains(node) || is_damaged(node))
       return false;
     auto lacks = doubts_.incomplete.find(node);
     if (lacks == doubts_.incomplete.end())
       return true;
     if (now_.owns(node, partition, b))
-      return lacks->second.count({b.id, partition}) == 0;
+      return !lacks->second.contains({b.id, partition});
     auto first = lacks->second.lower_bound({b.id, 0});
     return first == lacks->second.end() || first->bucket != b.id;
   }
@@ -175,7 +175,7 @@ member_doubts doubts_about(const ring& now, const topology_state& state,
                            const std::map<node_id, const size_report*>& reports) {
   member_doubts doubts;
   for (const auto& [vnode, roles] : now.roles)
-    if (reports.count(roles.primary) > 0)
+    if (reports.contains(roles.primary))
       doubts.uncounted.insert(vnode);
   for (const auto& m : now.members) {
     auto report = reports.find(m.id);

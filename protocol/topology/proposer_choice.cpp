@@ -68,11 +68,11 @@ std::optional<node_id> proposer_choice::first_candidate(const ring& known, const
                                                         monotonic now) const {
   auto majority = majority_of_voters(known);
   for (const auto& m : known.members) {
-    if (!m.votes() || passed_over_.count(m.id) > 0)
+    if (!m.votes() || passed_over_.contains(m.id))
       continue;
     const auto* peer = heard(m.id, now);
     if (m.id == self_ ||
-        (peer != nullptr && peer->collects && peer->reached + 1 >= majority && suspects.count(m.id) == 0))
+        (peer != nullptr && peer->collects && peer->reached + 1 >= majority && !suspects.contains(m.id)))
       return m.id;
   }
   return std::nullopt;

@@ -15,7 +15,7 @@ const strong::partition_roles* roles_before(const ring& known, vnode_id vnode, c
 }
 
 bool is_takeover(const strong::partition_roles& before, const strong::partition_roles& next) {
-  return next.primary != before.primary && next.deposed.count(before.primary) > 0;
+  return next.primary != before.primary && next.deposed.contains(before.primary);
 }
 
 /// An owner that hands over, or whose partition has moved to other nodes, is no suspect.
@@ -99,12 +99,12 @@ bool role_requests::expects_more(monotonic now) const {
   if (now >= std::max(dropped_.awaited_until, deposed_.awaited_until))
     return false;
   auto is_awaited = [now](const removals& kind, node_id node) {
-    return now < kind.awaited_until && kind.nodes.count(node) > 0;
+    return now < kind.awaited_until && kind.nodes.contains(node);
   };
   auto can_ask = [this](node_id node) { return dropped_.nodes.count(node) + deposed_.nodes.count(node) == 0; };
   auto has_offered = [this](vnode_id vnode, node_id node) {
     auto offers = takeovers_.find(vnode);
-    return offers != takeovers_.end() && offers->second.count(node) > 0;
+    return offers != takeovers_.end() && offers->second.contains(node);
   };
   for (const auto& [vnode, x] : ring_->roles)
     for (auto node : x.in_sync)

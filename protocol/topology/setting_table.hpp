@@ -24,8 +24,8 @@ template <class T>
 struct setting_row {
   const char* name;
   unsigned applies_to;
-  T bucket::*value;
-  std::optional<T> bucket_settings::*given;
+  T bucket::* value;
+  std::optional<T> bucket_settings::* given;
   std::string (*words)(T); ///< Describes the change in a plan.
 };
 

@@ -35,7 +35,7 @@ public:
     for (auto vnode : strong_vnodes(ring_, target_)) {
       auto even = owners_to_be(ring_, vnode), row = even;
       for (auto& holder : row)
-        if (tight_.count(holder) > 0)
+        if (tight_.contains(holder))
           holder = give_place(row, holder);
       if (!std::is_permutation(row.begin(), row.end(), even.begin()))
         result.kept.emplace(vnode, std::move(row));
@@ -59,7 +59,7 @@ private:
   }
   /// The room of an absent member is not known.
   bool can_stand_in(const member& m, node_id holder) const {
-    return m.stays() && given_.state.directories.count(m.id) > 0 && is_like(m.id, holder);
+    return m.stays() && given_.state.directories.contains(m.id) && is_like(m.id, holder);
   }
 
   /// @returns the owner for the place of `holder`, which may keep it.

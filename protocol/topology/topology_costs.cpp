@@ -35,7 +35,7 @@ bytes_by_vnode with_estimates(bytes_by_vnode measured, const ring& now, const st
   for (const auto& b : now.buckets)
     for (auto p : partitions_in_use(now, b))
       for (auto owner : now.owners_of(p, b))
-        if (measured.count({b.id, p}) == 0 && usage.count(owner) > 0 && usage.at(owner).stored > explained[owner]) {
+        if (!measured.contains({b.id, p}) && usage.contains(owner) && usage.at(owner).stored > explained[owner]) {
           missing[{b.id, p}].push_back(owner);
           ++count[owner];
         }

@@ -62,8 +62,8 @@ std::string check_groups(const topology_draft& draft, const ring& now) {
 
 void take_out_of_groups(std::vector<replica_group>& groups, const std::function<bool(node_id)>& is_gone) {
   for (auto& g : groups)
-    erase_if(g.nodes, is_gone);
-  erase_if(groups, [](const auto& g) { return g.nodes.empty(); });
+    std::erase_if(g.nodes, is_gone);
+  std::erase_if(groups, [](const auto& g) { return g.nodes.empty(); });
 }
 
 std::string listed(const std::vector<std::string>& names) {

@@ -20,7 +20,7 @@ std::vector<node_id> other_row(const ring& x, const ring_table& table, size_t p)
 void drop_strangers(const ring& x, kept_rows& rows) {
   for (auto own = rows.begin(); own != rows.end();) {
     auto& row = own->second;
-    erase_if(row, [&x](node_id node) { return x.find(node) == nullptr; });
+    std::erase_if(row, [&x](node_id node) { return x.find(node) == nullptr; });
     own = row.empty() || x.find_bucket(own->first.bucket) == nullptr ? rows.erase(own) : std::next(own);
   }
 }
@@ -52,7 +52,7 @@ void note_kept_changes(const ring& now, ring& after) {
 
 void review_buckets(const ring& now, ring& after) {
   review_sharding(now, after);
-  erase_if(after.roles, [&](const auto& x) { return after.find_bucket(x.first.bucket) == nullptr; });
+  std::erase_if(after.roles, [&](const auto& x) { return after.find_bucket(x.first.bucket) == nullptr; });
   if (!after.joint() && !after.unsettled.empty())
     resume_settling(after);
   if (!after.joint() && after.former.empty())

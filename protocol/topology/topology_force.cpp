@@ -89,7 +89,7 @@ private:
     for (auto& m : x.members) {
       auto known = given_.plan.directories.find(m.id);
       if (known == given_.plan.directories.end() || known->second == m.directory ||
-          (m.directory != 0 && given_.reachable.count(m.id) == 0))
+          (m.directory != 0 && !given_.reachable.contains(m.id)))
         continue;
       m.directory = known->second;
       drop_roles(x, m.id);
@@ -111,7 +111,7 @@ private:
           all.push_back(each.name);
         return "force-epoch remove " + name + ": there is no such node (allowed: one of " + listed(all) + ")";
       }
-      if (given_.reachable.count(m->id) > 0)
+      if (given_.reachable.contains(m->id))
         return "force-epoch remove " + name + ": it can be reached, so it is not gone (allowed: members that are)";
       if (!lost_.insert(m->id).second)
         return "force-epoch remove " + name + ": named twice (allowed: once)";
@@ -123,21 +123,21 @@ private:
     return {};
   }
 
-  bool stays_vacated(const member& m) const { return m.is_vacated() && given_.reachable.count(m.id) == 0; }
+  bool stays_vacated(const member& m) const { return m.is_vacated() && !given_.reachable.contains(m.id); }
 
   std::string check_majorities() const {
     std::vector<std::string> there, left, silent, unknown;
     size_t voters = 0, after = 0, reached = 0;
     for (const auto& m : now_.members) {
-      auto known = m.directory != 0 || given_.plan.directories.count(m.id) > 0;
+      auto known = m.directory != 0 || given_.plan.directories.contains(m.id);
       voters += votes(m) ? 1 : 0;
-      if (votes(m) && given_.voting.count(m.id) > 0)
+      if (votes(m) && given_.voting.contains(m.id))
         there.push_back(m.name);
-      if (lost_.count(m.id) > 0 || (lost_.empty() && !m.votes()) || stays_vacated(m))
+      if (lost_.contains(m.id) || (lost_.empty() && !m.votes()) || stays_vacated(m))
         continue;
       ++after;
       reached += given_.reachable.count(m.id);
-      if (given_.reachable.count(m.id) == 0)
+      if (!given_.reachable.contains(m.id))
         silent.push_back(m.name);
       if (!known)
         unknown.push_back(m.name);
@@ -160,7 +160,7 @@ private:
   ring_table left_of(const ring_table& table) const {
     auto rows = table;
     for (auto& row : rows)
-      erase_if(row, [this](node_id x) { return lost_.count(x) > 0; });
+      std::erase_if(row, [this](node_id x) { return lost_.contains(x); });
     return rows;
   }
 
@@ -168,7 +168,7 @@ private:
     auto base = now_;
     name_directories(base);
     for (auto m : std::exchange(base.members, {})) {
-      if (lost_.count(m.id) > 0) {
+      if (lost_.contains(m.id)) {
         base.removed.push_back({m.id, m.name, m.directory});
         continue;
       }
@@ -178,7 +178,7 @@ private:
         m.state = member_state::vacated;
       base.members.push_back(std::move(m));
     }
-    take_out_of_groups(base.groups, [this](node_id x) { return lost_.count(x) > 0; });
+    take_out_of_groups(base.groups, [this](node_id x) { return lost_.contains(x); });
     base.owners = left_of(now_.owners);
     base.former = left_of(now_.former);
     base.next.clear();
@@ -269,8 +269,7 @@ private:
     std::set<uint32_t> lost;
     for (const auto& b : now_.buckets)
       for (auto partition : partitions_in_use(now_, b))
-        if (auto owners = now_.owners_of(partition, b);
-            all_of(owners, [this](node_id x) { return lost_.count(x) > 0; }))
+        if (auto owners = now_.owners_of(partition, b); all_of(owners, [this](node_id x) { return lost_.contains(x); }))
           lost.insert(partition);
     plan.lost = static_cast<uint32_t>(lost.size());
     if (!lost.empty())
@@ -353,7 +352,7 @@ bool has_moved_cleanly(const ring& now, const force_given& given, const std::map
     auto runs_with = given.plan.directories.find(m.id);
     auto copy = clean_copies.find(m.id);
     return !m.votes() ||
-           (given.reachable.count(m.id) > 0 && runs_with != given.plan.directories.end() &&
+           (given.reachable.contains(m.id) && runs_with != given.plan.directories.end() &&
             (runs_with->second == m.directory || (copy != clean_copies.end() && copy->second == runs_with->second)));
   });
 }

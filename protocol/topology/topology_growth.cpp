@@ -49,7 +49,7 @@ std::string safety_of_three_or_more(const ring& now, const std::function<bool(no
   }
   if (auto down = members_that(now, [&](const member& m) { return !is_up(m.id); }); !down.empty())
     return "cannot reach " + down + ", so the loss of another node may stop the cluster";
-  if (auto behind = members_that(now, [&](const member& m) { return lagging.count(m.id) > 0; }); !behind.empty())
+  if (auto behind = members_that(now, [&](const member& m) { return lagging.contains(m.id); }); !behind.empty())
     return "waiting for " + behind + " to catch up; until then the loss of another node may stop the cluster";
   if (!fragile.empty())
     return "the loss of a node stops only the buckets that need all of their copies: " + joined(fragile);

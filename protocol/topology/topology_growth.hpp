@@ -23,7 +23,7 @@ uint16_t count_of_dbs(const ring_settings& settings);
 std::string name_of_db(uint16_t db);
 /// True if FLUSHALL and the shared budget include the bucket. Above db 15, operators may have buckets of their own.
 bool is_db_of_redis(const bucket& b, const ring_settings& settings);
-inline bool is_served(const ring& x) { return x.settings.count(setting::served) > 0; }
+inline bool is_served(const ring& x) { return x.settings.contains(setting::served); }
 
 /// The ordinary plan that lets `node` join, and gives it a copy of each bucket that has one on every member.
 /// Invariant: no member leaves, no bucket loses a copy, and none rises above served_copies unless it has n_per_zone.

@@ -56,9 +56,8 @@ size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
   std::set<std::pair<size_t, node_id>> under_way;
   for (const auto& copy : copies_to_make(now.owners, now.next, places_of(now)))
     under_way.emplace(copy.partition, copy.to);
-  return static_cast<size_t>(count_if(made, [&under_way](const partition_copy& copy) {
-    return under_way.count({copy.partition, copy.to}) == 0;
-  }));
+  return static_cast<size_t>(count_if(
+      made, [&under_way](const partition_copy& copy) { return !under_way.contains({copy.partition, copy.to}); }));
 }
 
 /// The table with copysets, if a plan should take it instead of `next`. Joins take it if it copies no more data, or
@@ -96,7 +95,7 @@ size_t refills_needed(const ring_table& rows, const topology_draft& draft) {
     staying.insert(m.id);
   size_t count = 0, width = std::min<size_t>(draft.owners_per_partition, staying.size());
   for (const auto& row : rows) {
-    auto kept = count_if(row, [&staying](node_id x) { return staying.count(x) > 0; });
+    auto kept = count_if(row, [&staying](node_id x) { return staying.contains(x); });
     count += row.empty() ? 0 : width - std::min(width, static_cast<size_t>(kept));
   }
   return count;
@@ -251,8 +250,7 @@ std::string why_zones_lack_copies(const ring& now, const topology_draft& draft, 
 
 bool is_back(const ring& now, node_id vacated, const topology_state& state) {
   auto told = state.progress.find(vacated);
-  return state.directories.count(vacated) > 0 && told != state.progress.end() &&
-         told->second.epoch >= now.last_vacating;
+  return state.directories.contains(vacated) && told != state.progress.end() && told->second.epoch >= now.last_vacating;
 }
 
 /// A leaving member votes and is waited for, so an absent one would stall the change and could cost the majority.

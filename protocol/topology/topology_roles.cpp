@@ -84,7 +84,7 @@ std::set<node_id> preferred_masters(const ring& known) {
     if (m.zone == lowest->primary_zone)
       nodes.insert(m.id);
   for (auto x = known.roles.lower_bound({lowest->id, 0}); x != known.roles.end() && x->first.bucket == lowest->id; ++x)
-    if (nodes.count(x->second.primary) > 0)
+    if (nodes.contains(x->second.primary))
       return nodes;
   return {};
 }
@@ -146,7 +146,7 @@ std::optional<ring> with_roles(const ring& now, const roles_by_vnode& proposed) 
 void drop_roles(ring& next, node_id node) {
   for (auto& [vnode, x] : next.roles) {
     auto before = x;
-    if (x.in_sync.count(node) == 0)
+    if (!x.in_sync.contains(node))
       continue;
     if (x.unsure() && x.term == x.since) // It was named only to search, so it had no last copy, and searches again.
       x.term = 0;
@@ -161,7 +161,7 @@ void drop_roles(ring& next, node_id node) {
 }
 
 bool has_role(const ring& now, node_id node) {
-  return any_of(now.roles, [node](const auto& x) { return x.second.in_sync.count(node) > 0; });
+  return any_of(now.roles, [node](const auto& x) { return x.second.in_sync.contains(node); });
 }
 
 void keep_roles_of_members(ring& next) {
@@ -199,7 +199,7 @@ owners_by_vnode next_owners_out_of_sync(const ring& now) {
     auto stays = [&next](node_id node) { return contains(next, node); };
     auto only_gains = !x->second.unsure() && all_of(in_sync, stays);
     for (auto node : next)
-      if (in_sync.count(node) == 0 && !(only_gains && now.owns(node, vnode.partition, *now.find_bucket(vnode.bucket))))
+      if (!in_sync.contains(node) && !(only_gains && now.owns(node, vnode.partition, *now.find_bucket(vnode.bucket))))
         lagging[vnode].insert(node);
   });
   return lagging;
@@ -228,10 +228,10 @@ strong_condition condition_of(const ring& now, const bucket& bucket, const std::
       found.read_only.push_back(vnode.partition);
     auto all_down = none_of(in_sync, is_up);
     for (auto node : now.holders_of(vnode.partition, bucket))
-      if (!is_up(node) && !is_gone(now, node) && (all_down ? in_sync.count(node) > 0 : read_only || x->second.unsure()))
+      if (!is_up(node) && !is_gone(now, node) && (all_down ? in_sync.contains(node) : read_only || x->second.unsure()))
         found.awaited.insert(node);
     for (auto node : owners_to_be(now, vnode))
-      if (in_sync.count(node) == 0)
+      if (!in_sync.contains(node))
         ++found.lagging[node];
   }
   return found;

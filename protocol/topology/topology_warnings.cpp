@@ -13,7 +13,7 @@ namespace {
 
 using names = std::set<std::string>;
 
-names used(const std::vector<member>& members, std::string member::*what) {
+names used(const std::vector<member>& members, std::string member::* what) {
   names result;
   for (const auto& m : members)
     result.insert(m.*what);
@@ -21,7 +21,7 @@ names used(const std::vector<member>& members, std::string member::*what) {
 }
 
 /// Partitions of which two of the first n owners share a host (or a zone), though there are enough of them.
-size_t crowded(const ring_table& table, uint32_t n, const std::vector<member>& members, std::string member::*what) {
+size_t crowded(const ring_table& table, uint32_t n, const std::vector<member>& members, std::string member::* what) {
   auto there_are = used(members, what).size();
   size_t count = 0;
   for (const auto& row : table) {
@@ -51,7 +51,7 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
     result.push_back("copies share hosts: " + number(owners, "owner") + " of every partition, but " +
                      number(hosts, "host"));
   auto zones = used(stay, &member::zone), zones_before = used(now.members, &member::zone);
-  auto with_zones = zones.size() > 1 || zones_before.size() > 1 || zones.count("") == 0; // Else nobody speaks of them.
+  auto with_zones = zones.size() > 1 || zones_before.size() > 1 || !zones.contains(""); // Else nobody speaks of them.
   auto is_wanted = any_of(draft.buckets, [n](const bucket& b) { return b.n == n && b.zones.n_per_zone != 0; });
   if (zones.size() < owners && with_zones && !is_wanted)
     result.push_back("copies share zones: " + number(owners, "owner") + " of every partition, but " +

@@ -35,7 +35,7 @@ public:
       for (size_t i = 0; i < std::min<size_t>(width_, row.size()); ++i)
         if (is_vacated(row[i]))
           fill(p, i);
-      erase_if(row, is_vacated);
+      std::erase_if(row, is_vacated);
     }
     return std::move(table_);
   }
@@ -47,7 +47,7 @@ private:
   }
 
   /// The number of hosts or zones among the first `n` owners, if `taker` had this place.
-  size_t spread_with(size_t p, size_t place, node_id taker, size_t n, std::string member::*what) const {
+  size_t spread_with(size_t p, size_t place, node_id taker, size_t n, std::string member::* what) const {
     std::set<std::string_view> distinct;
     for (size_t i = 0; i < std::min(n, table_[p].size()); ++i)
       distinct.insert(now_.find(i == place ? taker : table_[p][i])->*what);
@@ -94,7 +94,7 @@ private:
     std::optional<size_t> best;
     auto burden = [&](size_t i) { return std::pair{now_.is_vacated(row[i]), loads_for(p)[row[i]]}; };
     for (size_t i = 0; i < std::min<size_t>(width_, row.size()); ++i) {
-      auto spread = [&](node_id x, std::string member::*what) { return spread_with(p, i, x, width_, what); };
+      auto spread = [&](node_id x, std::string member::* what) { return spread_with(p, i, x, width_, what); };
       if (spread(taker, &member::zone) > spread(row[i], &member::zone) &&
           spread(taker, &member::host) >= spread(row[i], &member::host) && keeps_spread(p, i, taker) &&
           keeps_counts(p, i, taker) && room_[taker] > bytes_of(p, i) && (!best || burden(i) > burden(*best)))

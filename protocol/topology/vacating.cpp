@@ -29,7 +29,7 @@ bool is_step_of_vacating(const std::string& words) {
 bool has_enough_voters(const ring& x, const attendance& seen) {
   constexpr std::ptrdiff_t voters_min = 3;
   return voters_min <= count_if(x.members, [&seen](const member& m) {
-           return m.votes() ? !m.departs() : m.stays() && seen.absent_for.count(m.id) == 0;
+           return m.votes() ? !m.departs() : m.stays() && !seen.absent_for.contains(m.id);
          });
 }
 
@@ -71,7 +71,7 @@ public:
   }
 
 private:
-  bool is_absent(node_id node) const { return facts_.seen.absent_for.count(node) > 0; }
+  bool is_absent(node_id node) const { return facts_.seen.absent_for.contains(node); }
   std::chrono::nanoseconds time_left(node_id absent) const { return facts_.after - facts_.seen.absent_for.at(absent); }
   bool is_overdue(node_id node) const {
     return is_absent(node) && facts_.after.count() > 0 && time_left(node).count() <= 0;
@@ -82,7 +82,7 @@ private:
       return;
     if (!facts_.seen.has_majority)
       out_.notes[m.id] = "is not vacated: this node reaches no majority";
-    else if (facts_.seen.in_outage.count(m.id) > 0)
+    else if (facts_.seen.in_outage.contains(m.id))
       out_.notes[m.id] =
           "is not vacated: zone \"" + m.zone + "\" has lost most of its nodes, and the outage of a site moves nothing";
     else if (facts_.seen.absent_for.at(m.id).count() > 0) // A node that has just started has heard nobody yet.
@@ -124,8 +124,8 @@ private:
   void review_votes() {
     for (size_t i = 0; i < now_.members.size() && !out_.step && facts_.too_old_for_parts.empty(); ++i) {
       const auto& m = now_.members[i];
-      auto has_left = is_overdue(m.id) && facts_.seen.in_outage.count(m.id) == 0;
-      if (!m.is_vacated() || !(m.votes() ? has_left : facts_.seen.fit_for.count(m.id) > 0 && m.directory != 0))
+      auto has_left = is_overdue(m.id) && !facts_.seen.in_outage.contains(m.id);
+      if (!m.is_vacated() || !(m.votes() ? has_left : facts_.seen.fit_for.contains(m.id) && m.directory != 0))
         continue;
       auto after = now_;
       after.members[i].state = m.votes() ? member_state::vacated : member_state::returned;
@@ -151,13 +151,13 @@ private:
   std::set<node_id> stand_ins_for(const std::set<node_id>& absent) const {
     std::set<std::string> left, kept;
     for (const auto& m : now_.members)
-      if (absent.count(m.id) > 0)
+      if (absent.contains(m.id))
         left.insert(m.zone);
       else if (m.stays() && !is_absent(m.id))
         kept.insert(m.zone);
     auto all = returned_;
     for (const auto& m : now_.members)
-      if (m.is_vacated() && facts_.seen.fit_for.count(m.id) > 0 && left.count(m.zone) > kept.count(m.zone))
+      if (m.is_vacated() && facts_.seen.fit_for.contains(m.id) && left.count(m.zone) > kept.count(m.zone))
         all.insert(m.id);
     return all;
   }
@@ -171,7 +171,7 @@ private:
       auto tried = attempt(all, stand_ins_for(all));
       auto helps = may_only_help && tried.relieved.size() > best.relieved.size();
       for (auto node : more)
-        if (!helps && tried.stuck.count(node) > 0 && tried.relieved.count(node) == 0)
+        if (!helps && tried.stuck.contains(node) && !tried.relieved.contains(node))
           tried.obstacle = tried.stuck.at(node);
       if (tried.obstacle.empty()) {
         best = std::move(tried);
@@ -199,7 +199,7 @@ private:
     auto after = now_;
     std::vector<std::string> words;
     for (auto& m : after.members)
-      if (absent.count(m.id) > 0 || stand_ins.count(m.id) > 0) {
+      if (absent.contains(m.id) || stand_ins.contains(m.id)) {
         words.push_back(m.is_vacated() ? to_words(return_node{m.name}) : "vacate " + m.name);
         m.state = m.is_vacated() ? member_state::full : member_state::vacated;
       }
@@ -243,12 +243,12 @@ private:
     move_facts given;
     given.has_ordered_moves = now_.joint() && has_change_of_operator(now_);
     for (const auto& m : after.members) {
-      auto is_away = m.is_vacated() ? facts_.seen.fit_for.count(m.id) == 0 : is_absent(m.id);
+      auto is_away = m.is_vacated() ? !facts_.seen.fit_for.contains(m.id) : is_absent(m.id);
       if (is_away)
         given.absent.insert(m.id);
-      if (absent.count(m.id) > 0 || is_overdue(m.id) || (is_away && m.state == member_state::vacated))
+      if (absent.contains(m.id) || is_overdue(m.id) || (is_away && m.state == member_state::vacated))
         given.long_absent.insert(m.id);
-      if (m.stays() && facts_.seen.fit_for.count(m.id) > 0)
+      if (m.stays() && facts_.seen.fit_for.contains(m.id))
         given.room[m.id] = room_of(m.id);
     }
     given.full = facts_.full;
@@ -258,7 +258,7 @@ private:
           if (reported->second >= now_.since_of(vnode.partition)) // An older report may be about other owners.
             given.incomplete[node].insert(vnode);
     for (auto vnode : facts_.plan.doubts.uncounted)
-      if (auto primary = now_.roles.at(vnode).primary; facts_.plan.doubts.damaged.count(primary) > 0)
+      if (auto primary = now_.roles.at(vnode).primary; facts_.plan.doubts.damaged.contains(primary))
         given.incomplete[primary].insert(vnode);
     return given;
   }
@@ -299,7 +299,7 @@ private:
     std::vector<topology_change> changes;
     std::string why = now_.job || out_.step ? "another change is under way" : "";
     for (const auto& m : now_.members)
-      if (m.stays() && facts_.seen.fit_for.count(m.id) == 0)
+      if (m.stays() && !facts_.seen.fit_for.contains(m.id))
         why = m.name + " is down, unfit or drained"; // A new table could give places to it.
     const auto& progress = facts_.plan.state.progress;
     for (auto node : returned_)
@@ -368,9 +368,8 @@ std::chrono::seconds vacate_after(const ring& now, std::chrono::seconds configur
 
 bool may_plan_vacating(const ring& now, const vacating_facts& facts) {
   return has_open_moves(now) || !facts.with_new_disks.empty() || any_of(now.members, [&facts](const member& m) {
-           auto is_missed =
-               facts.after.count() > 0 && facts.seen.absent_for.count(m.id) > 0 && (m.stays() || m.votes());
-           return is_missed || (m.is_vacated() && facts.seen.fit_for.count(m.id) > 0);
+           auto is_missed = facts.after.count() > 0 && facts.seen.absent_for.contains(m.id) && (m.stays() || m.votes());
+           return is_missed || (m.is_vacated() && facts.seen.fit_for.contains(m.id));
          });
 }
 

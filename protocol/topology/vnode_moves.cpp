@@ -60,7 +60,7 @@ private:
   bool awaits_room(const owner_row& wanted) const {
     const auto& kept = ring_.joint() ? ring_.kept_beside : ring_.kept;
     return bucket_.predecessor && (bucket_.stage == bucket_stage::filling || ring_.joint()) &&
-           kept.count({bucket_.id, partition_}) > 0 && !have_same_nodes(running_, wanted);
+           kept.contains({bucket_.id, partition_}) && !have_same_nodes(running_, wanted);
   }
 
   /// A strong partition drops its old owners before the change is complete. If its new ones are all absent then, it can
@@ -70,7 +70,7 @@ private:
     if (roles == ring_.roles.end())
       return std::nullopt;
     owner_row row{roles->second.in_sync.begin(), roles->second.in_sync.end()};
-    auto is_kept_away = [this](node_id x) { return facts_.absent.count(x) > 0 && !ring_.find(x)->departs(); };
+    auto is_kept_away = [this](node_id x) { return facts_.absent.contains(x) && !ring_.find(x)->departs(); };
     if (row.size() != running_.size() || have_same_nodes(row, owners_) || !all_of(row, is_kept_away))
       return std::nullopt;
     return have_same_nodes(row, running_) ? running_ : row;
@@ -79,7 +79,7 @@ private:
   std::string obstacle_to(const owner_row& row) const {
     if (!must_move_ && have_same_nodes(row, owners_))
       return {};
-    if (ring_.unsettled.count({bucket_.id, partition_}) > 0)
+    if (ring_.unsettled.contains({bucket_.id, partition_}))
       return "has a partition whose former owners have not learned of its last move";
     auto is_under_way = have_same_nodes(row, running_);
     if (must_move_ && is_under_way)
@@ -95,7 +95,7 @@ private:
     if (must_move_)
       return {};
     const auto& away = is_under_way ? facts_.long_absent : facts_.absent;
-    auto is_live = [&away](node_id x) { return away.count(x) == 0; };
+    auto is_live = [&away](node_id x) { return !away.contains(x); };
     auto roles = ring_.roles.find({bucket_.id, partition_}); // A next owner may already be the primary.
     if (none_of(owners_, is_live) && (roles == ring_.roles.end() || !is_live(roles->second.primary)))
       return lack_of_copies;
@@ -109,18 +109,18 @@ private:
 
   bool is_incomplete(node_id node) const {
     auto lacks = facts_.incomplete.find(node);
-    return lacks != facts_.incomplete.end() && lacks->second.count({bucket_.id, partition_}) > 0;
+    return lacks != facts_.incomplete.end() && lacks->second.contains({bucket_.id, partition_});
   }
 
   /// True if a full disk keeps the node from getting its copy.
   bool is_shut_out(node_id node) const {
     auto roles = ring_.roles.find({bucket_.id, partition_});
-    return facts_.full.count(node) > 0 && (roles == ring_.roles.end() || roles->second.in_sync.count(node) == 0);
+    return facts_.full.contains(node) && (roles == ring_.roles.end() || !roles->second.in_sync.contains(node));
   }
 
   bool is_lost_next_owner(node_id node) const {
     return !contains(owners_, node) &&
-           (ring_.is_vacated(node) || (!must_move_ && (facts_.long_absent.count(node) > 0 || is_shut_out(node))));
+           (ring_.is_vacated(node) || (!must_move_ && (facts_.long_absent.contains(node) || is_shut_out(node))));
   }
 
   template <class Live>
@@ -206,7 +206,7 @@ void choose_move(const ring& x, const bucket& b, partition_id partition, owner_r
   for (auto node : row)
     if (x.is_vacated(node))
       out.stuck.try_emplace(node, "bucket " + b.name + " " + obstacle);
-    else if (choice.is_newcomer(node) && facts.absent.count(node) == 0)
+    else if (choice.is_newcomer(node) && !facts.absent.contains(node))
       facts.room.at(node) -= size;
   for (auto node : choice.running())
     if (x.is_vacated(node) && !contains(row, node))
@@ -234,7 +234,7 @@ bool may_replace(const ring& x, const quorums& numbers, const member& taker, con
 }
 
 std::pair<bool, bool> stands_apart(const ring& x, const owner_row& row, node_id holder, node_id taker) {
-  auto lacks = [&](std::string member::*what) {
+  auto lacks = [&](std::string member::* what) {
     return none_of(row, [&](node_id n) { return n != holder && x.find(n)->*what == x.find(taker)->*what; });
   };
   return {lacks(&member::host), lacks(&member::zone)};

@@ -46,7 +46,7 @@ reply comparable(reply x, const arguments& args) {
     auto label = i > 0 ? x.items[i - 1].text : "";
     auto is_time = item.number > 1'000'000'000 || label == "idle" || (label == "inactive" && item.number > 0) ||
                    (name == "xpending" && x.items.size() == 4 && i == 2);
-    if (name[0] == 'x' && (is_time || label.rfind("radix", 0) == 0))
+    if (name[0] == 'x' && (is_time || label.starts_with("radix")))
       item.number = 0;
   }
   if (name == "hgetall") {
@@ -93,7 +93,7 @@ void bridge_to_later_redis(const arguments& args, reply& ours, reply& theirs) {
     widen_scores(ours);
     widen_scores(theirs);
   }
-  if (ours.text.rfind("ERR The `numfields`", 0) == 0 && theirs.text.rfind("ERR ", 0) == 0) // Redis 8 has other words.
+  if (ours.text.starts_with("ERR The `numfields`") && theirs.text.starts_with("ERR ")) // Redis 8 has other words.
     ours.text = theirs.text;
 }
 
@@ -102,8 +102,7 @@ void bridge_to_redis_7_0(redis_process& redis, const arguments& args, reply& our
   remove_field(ours, "inactive");
   remove_field(ours, "active-time");
   if (ours.what == kind::error) {
-    if (ours.text.rfind("ERR Unbalanced", 0) == 0 ||
-        (args.size() == 4 && (args[0] == "zrank" || args[0] == "zrevrank")))
+    if (ours.text.starts_with("ERR Unbalanced") || (args.size() == 4 && (args[0] == "zrank" || args[0] == "zrevrank")))
       ours.text = theirs.text;
     if (args[0] == "bitcount" && args.size() == 3) // It looks at the key before the arguments.
       ours = theirs;
@@ -138,7 +137,7 @@ size_t compare_seed(const std::string& server, const std::string& all_forms, int
       remove_field(ours, name);
       remove_field(theirs, name);
     }
-    if (args[0].find("ttl") != std::string::npos || args[0].find("expiretime") != std::string::npos)
+    if (args[0].contains("ttl") || args[0].contains("expiretime"))
       align_times(ours, theirs);
     EXPECT_EQ(comparable(ours, args), comparable(theirs, args))
         << "command " << i << ": " << testing::PrintToString(args);
@@ -392,7 +391,7 @@ TEST_F(Collection, ReportsADamagedGarbageListOnceAndBeginsANewOne) {
   auto records = store.keys().size();
   fill("hset", "k", 20'000);
   run({"del", "k"});
-  for (int i = 0; i < 10'000 && store.keys().count(list) > 0; ++i)
+  for (int i = 0; i < 10'000 && store.keys().contains(list); ++i)
     tick();
   EXPECT_EQ(store.keys().size(), records);
 }

@@ -347,7 +347,7 @@ private:
       args.emplace_back(std::min(static_cast<size_t>(8 * std::sqrt(scale_)), size_t{4096}), 'a');
     else if (word == "{pattern}")
       args.push_back("*" + std::string(8, '?') + "b*" + std::string(8000, 'a') + "*");
-    else if (word.substr(0, 6) == "{dump ")
+    else if (word.starts_with("{dump "))
       args.push_back(attempt({{"dump", std::string{word.substr(6, word.size() - 7)}}}, counter_).text);
     else if (word[0] == '{')
       repeat(split(word.substr(1, word.size() - 2)), args);

@@ -97,7 +97,7 @@ inline bool holds_for_payload(const std::string& payload) {
     return rdb::check_payload(dumped, keys) && rdb::store_payload(dumped, keys, "second", 0) &&
            rdb::payload_of(keys, "second") == dumped;
   } catch (const request_aborted& aborted) {
-    return aborted.error.rfind("TOOBIG", 0) == 0;
+    return aborted.error.starts_with("TOOBIG");
   }
 }
 

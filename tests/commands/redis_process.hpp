@@ -75,7 +75,7 @@ public:
   }
 
   bool connected() const { return connected_; }
-  bool is_7_0() { return ask({"info", "server"}).text.find("redis_version:7.0.") != std::string::npos; }
+  bool is_7_0() { return ask({"info", "server"}).text.contains("redis_version:7.0."); }
 
   reply ask(const arguments& args) {
     auto text = "*" + std::to_string(args.size()) + "\r\n";

@@ -43,7 +43,7 @@ class ScriptRunner : public testing::Test {
 protected:
   reply run(const arguments& args) {
     keyspace changes{store, now_ms};
-    auto result = args.front().rfind("eval", 0) == 0 ? runner->run(args, changes) : commands::run(args, changes);
+    auto result = args.front().starts_with("eval") ? runner->run(args, changes) : commands::run(args, changes);
     for (auto& [key, x] : changes.take())
       if (x)
         store.keys[key] = *x;
@@ -96,7 +96,7 @@ TEST_F(ScriptRunner, AddsDataAboveTheBudgetOnlyAfterAnotherWriteOrWithAllowOom) 
     commands::keyspace_options options;
     options.is_over_budget = true;
     keyspace changes{store, now_ms, options};
-    return runner->run({"eval", script, "0"}, changes).text.rfind(commands::over_budget_error, 0) == 0;
+    return runner->run({"eval", script, "0"}, changes).text.starts_with(commands::over_budget_error);
   };
   std::string set = "redis.call('SET', 'k', 'v')";
   EXPECT_TRUE(gets_oom(set));
@@ -346,7 +346,7 @@ TEST_F(ScriptRunner, RefusesTheCommandsThatWriteToScriptsThatOnlyRead) {
       arguments args{"eval_ro", "return redis.pcall(unpack(ARGV))", "0", name.text};
       args.resize(static_cast<size_t>(3 + std::abs(arity)), "1");
       auto theirs = redis.ask(args);
-      auto is_blocking_pop = theirs.text.find("not allowed from script") != std::string::npos; // Before Redis 7.2.
+      auto is_blocking_pop = theirs.text.contains("not allowed from script"); // Before Redis 7.2.
       EXPECT_EQ(run(args) == refused, theirs == refused || is_blocking_pop) << name.text;
     }
 }

@@ -18,7 +18,7 @@ struct bad_document {
 
 bool mentions(const load_result& result, const bad_document& expected) {
   return std::any_of(result.problems.begin(), result.problems.end(), [&](const problem& p) {
-    return p.path == expected.path && to_string("test.json", p).find(expected.message) != std::string::npos;
+    return p.path == expected.path && to_string("test.json", p).contains(expected.message);
   });
 }
 

@@ -26,7 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     auto verdict = gate.judge(payload);
     if (verdict == basp_gate::verdict::close || gate.known())
       return 0;
-    auto says = [&](std::string_view type) { return payload.find(type) != std::string_view::npos; };
+    auto says = [&](std::string_view type) { return payload.contains(type); };
     if (verdict == basp_gate::verdict::pass && operation == 2 && !says("@<>+crema::hello") &&
         !says("@<>+crema::join_request"))
       std::abort();

@@ -45,8 +45,8 @@ void exchange(std::string_view bytes) {
     std::abort();
   client.finish_sending();
   auto answer = client.receive_all();
-  auto is_resp_hint = answer.rfind("-ERR this port speaks HTTP", 0) == 0;
-  if (!answer.empty() && answer.rfind("HTTP/1.", 0) != 0 && !is_resp_hint)
+  auto is_resp_hint = answer.starts_with("-ERR this port speaks HTTP");
+  if (!answer.empty() && !answer.starts_with("HTTP/1.") && !is_resp_hint)
     std::abort();
 }
 

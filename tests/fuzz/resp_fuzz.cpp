@@ -107,7 +107,7 @@ std::string converse(std::string_view stream, size_t step) {
 bool tells_of_the_process(std::string_view stream) {
   std::string lower(stream);
   std::transform(lower.begin(), lower.end(), lower.begin(), [](char c) { return static_cast<char>(c | 0x20); });
-  return lower.find("info") != std::string::npos;
+  return lower.contains("info");
 }
 
 } // namespace

@@ -125,7 +125,7 @@ commands::arguments script_from(input in) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace crema::script_fuzz;
   auto reply = run(script_from(input{{reinterpret_cast<const char*>(data), size}}));
-  if (reply.text.rfind("ERR Error compiling script", 0) == 0 ||
+  if (reply.text.starts_with("ERR Error compiling script") ||
       run({"eval", "return bit.tohex(255, 2)", "0"}).text != "ff")
     std::abort(); // The generator is wrong, or the script has damaged the interpreter for later ones.
   return 0;

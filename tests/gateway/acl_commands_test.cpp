@@ -7,7 +7,7 @@
 namespace crema::gateway::resp::acl_commands_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 options with_users(acl::stored_users users) {
   auto opts = test_options();

@@ -7,7 +7,7 @@
 namespace crema::gateway::resp::client_commands_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST(ClientCommands, TellAndTakeNames) {
   dialogue d;

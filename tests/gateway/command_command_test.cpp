@@ -11,7 +11,7 @@
 namespace crema::gateway::resp::command_command_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST(CommandCommand, DescribesTheTable) {
   dialogue d;

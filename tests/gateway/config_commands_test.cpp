@@ -5,7 +5,7 @@
 namespace crema::gateway::resp::config_commands_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST(ConfigCommands, GetMatchesPatterns) {
   dialogue d;

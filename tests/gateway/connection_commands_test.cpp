@@ -10,7 +10,7 @@
 namespace crema::gateway::resp::connection_commands_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST(ConnectionCommands, PingAndEchoAnswer) {
   dialogue d;

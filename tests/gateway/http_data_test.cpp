@@ -352,7 +352,7 @@ TEST_F(HttpData, ThePageRunsOnlyWhatIsInIt) {
   for (const std::string name : {"style.css", "common.js", "replicas.js", "main.js"}) {
     std::ostringstream source;
     source << std::ifstream(CREMA_SOURCE_DIR "/gateway/http/page/" + name).rdbuf();
-    EXPECT_TRUE(!source.str().empty() && page.body.find(source.str()) != std::string::npos) << name;
+    EXPECT_TRUE(!source.str().empty() && page.body.contains(source.str())) << name;
   }
   auto policy = page.header("Content-Security-Policy");
   for (const auto* part : {"default-src 'none'", "script-src 'sha256-", "style-src 'sha256-", "frame-ancestors 'none'"})
@@ -398,7 +398,7 @@ TEST_F(HttpData, EveryPathThatIsNotForEverybodyLooksAtTheUser) {
     auto path = example_of(std::string{r.path});
     EXPECT_EQ(ask("GET", path).status, r.open ? 200 : 401) << path;
     EXPECT_EQ(ask("GET", path, "", wrong).status, r.open ? 200 : 401) << path;
-    EXPECT_EQ(ask("GET", path, "", without_rights).status, r.open || shows_no_data.count(path) > 0 ? 200 : 403) << path;
+    EXPECT_EQ(ask("GET", path, "", without_rights).status, r.open || shows_no_data.contains(path) ? 200 : 403) << path;
     auto admitted = r.what == http::page::key ? 404 : r.what == http::page::range ? 400 : 200; // It has no prefix.
     EXPECT_EQ(ask("GET", path, "", right).status, admitted) << path;
   }

@@ -50,7 +50,7 @@ protected:
       snapshots_.erase(query.snapshot);
       return page;
     }
-    if (!query.snapshot.empty() && snapshots_.count(query.snapshot) == 0) {
+    if (!query.snapshot.empty() && !snapshots_.contains(query.snapshot)) {
       page.status = errc::behind;
       return page;
     }
@@ -68,8 +68,7 @@ protected:
     examined_ += page.examined = page.keys.size();
     return page;
   }
-  void run(
-      key_scan& scan, const std::function<void()>& after_round = [] {}) {
+  void run(key_scan& scan, const std::function<void()>& after_round = [] {}) {
     for (rounds_ = examined_ = 0; !scan.done(); ++rounds_) {
       auto queries = scan.begin_round();
       EXPECT_LE(queries.size() * queries.front().bytes_max, key_scan::round_bytes_max);

@@ -11,7 +11,7 @@
 namespace crema::gateway::resp::latency_commands_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 /// A command that is answered so long after it came.
 void take(dialogue& d, const std::vector<std::string>& args, uint64_t micros, client_reply reply = {}) {

@@ -106,34 +106,16 @@ TEST(Order, APipelineReturnsWhatTheSameCommandsReturnOneByOne) {
     auto value = rc::gen::element<std::string>("1", "2", "3");
     using words = std::vector<std::string>;
     auto one = rc::gen::oneOf(
-        rc::gen::map(key,
-                     [](const std::string& k) {
-                       return words{"GET", k};
-                     }),
-        rc::gen::map(rc::gen::pair(key, value),
-                     [](auto x) {
-                       return words{"SET", x.first, x.second};
-                     }),
-        rc::gen::map(rc::gen::pair(key, key),
-                     [](auto x) {
-                       return words{"DEL", x.first, x.second};
-                     }),
-        rc::gen::map(rc::gen::pair(key, key),
-                     [](auto x) {
-                       return words{"MGET", x.first, x.second};
-                     }),
-        rc::gen::map(rc::gen::tuple(key, value, key, value),
-                     [](auto x) {
-                       return words{"MSET", std::get<0>(x), std::get<1>(x), std::get<2>(x), std::get<3>(x)};
-                     }),
-        rc::gen::map(key,
-                     [](const std::string& k) {
-                       return words{"EXISTS", k, "a"};
-                     }),
+        rc::gen::map(key, [](const std::string& k) { return words{"GET", k}; }),
+        rc::gen::map(rc::gen::pair(key, value), [](auto x) { return words{"SET", x.first, x.second}; }),
+        rc::gen::map(rc::gen::pair(key, key), [](auto x) { return words{"DEL", x.first, x.second}; }),
+        rc::gen::map(rc::gen::pair(key, key), [](auto x) { return words{"MGET", x.first, x.second}; }),
+        rc::gen::map(
+            rc::gen::tuple(key, value, key, value),
+            [](auto x) { return words{"MSET", std::get<0>(x), std::get<1>(x), std::get<2>(x), std::get<3>(x)}; }),
+        rc::gen::map(key, [](const std::string& k) { return words{"EXISTS", k, "a"}; }),
         rc::gen::map(rc::gen::element<std::string>("0", "1"),
-                     [](const std::string& db) {
-                       return words{"SELECT", db};
-                     }),
+                     [](const std::string& db) { return words{"SELECT", db}; }),
         rc::gen::just(words{"PING"}));
     auto commands = *rc::gen::container<std::vector<words>>(one);
 

@@ -250,7 +250,7 @@ TEST_F(Server, SendsClientsAwayForWhomTooMuchWaits) {
     client.finish_sending();
     auto all = client.receive_all();
     auto end = all.substr(all.size() - std::min<size_t>(all.size(), 200));
-    if (end.find("-BUSY 128 MiB of commands that wait until their replies are read") != std::string::npos)
+    if (end.contains("-BUSY 128 MiB of commands that wait until their replies are read"))
       ++refused;
     else
       EXPECT_EQ(all.size(), 30 * (reply.size() + 5));
@@ -384,7 +384,7 @@ TEST_F(Server, GoesOnAfterItHadRunOutOfFileDescriptors) {
   auto is_told = [&log] {
     auto lines = log->last_formatted();
     return std::any_of(lines.begin(), lines.end(),
-                       [](const auto& line) { return line.find("cannot accept clients") != std::string::npos; });
+                       [](const auto& line) { return line.contains("cannot accept clients"); });
   };
   auto opts = test_options();
   opts.log = std::make_shared<spdlog::logger>("test", log);

@@ -6,7 +6,7 @@
 namespace crema::gateway::resp::trace_commands_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 std::shared_ptr<const explanation> some_explanation(const std::string& node) {
   explanation x;

@@ -7,7 +7,7 @@
 namespace crema::gateway::resp::transactions_test {
 namespace {
 
-bool begins(const std::string& text, const std::string& with) { return text.compare(0, with.size(), with) == 0; }
+bool begins(const std::string& text, const std::string& with) { return text.starts_with(with); }
 
 const std::string refused_multi = strong_bucket_needed("MULTI");
 

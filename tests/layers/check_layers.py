@@ -24,7 +24,7 @@ MAY_INCLUDE = {
 MAY_INCLUDE = {"base": {"base"}, "commands": {"commands", "base"}} | {
     folder: below | {"commands", "base"} for folder, below in MAY_INCLUDE.items()}
 PURE = re.compile(r"(base|protocol|commands(?!/scripting/))/")
-PURE_LIBRARIES = re.compile(r"xxhash\.h$|tl/expected\.hpp$|boost/container/")
+PURE_LIBRARIES = re.compile(r"xxhash\.h$|boost/container/")
 # Files -> subfolders that they may not include, and why.
 CLOSED = [
     (re.compile(r"(?!commands/scripting/|actors/|apps/)"), "commands/scripting/", "only actors/ and apps/ may depend on Lua"),
@@ -238,7 +238,7 @@ def check_source(root, source):
             name = include.name
             if name in IMPURE_HEADERS or (not PURE_LIBRARIES.match(name) and re.search(r"[/.]", name)):
                 yield include.line, (f"{source.folder}/ is pure: <{name}> brings IO, threads, clocks, randomness or a library; "
-                                     "allowed are xxhash, tl::expected, Boost.Container and the rest of the standard library")
+                                     "allowed are xxhash, Boost.Container and the rest of the standard library")
     if PURE.match(source.path):
         for number, line in enumerate(source.code, 1):
             found = IMPURE_CODE.search(line)

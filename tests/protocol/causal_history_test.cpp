@@ -114,7 +114,7 @@ private:
            const dot_set& replaces) {
     ++time_;
     auto given = at.give(key, value, time_, context);
-    RC_ASSERT(writes_.count(given.id) == 0U);
+    RC_ASSERT(!writes_.contains(given.id));
     writes_[given.id] = {key, std::move(value), replaces, time_, given};
     order_.push_back(given.id);
   }
@@ -185,7 +185,7 @@ private:
       RC_ASSERT(s.value == *writes_.at(s.id).value);
     for (const auto& [id, w] : writes_) // The context is exact.
       if (w.key == key)
-        RC_ASSERT(object.seen.contains(id) == (effects.count(id) > 0));
+        RC_ASSERT(object.seen.contains(id) == (effects.contains(id)));
   }
 
   void check_register(const test_replica& r, const std::string& key, const dot_set& effects) const {

@@ -81,12 +81,10 @@ inline rc::Gen<siblings_object> any_siblings() {
 
 /// An encoded register; equal (time, dot) with different values occur.
 inline rc::Gen<std::string> any_lww() {
-  return rc::gen::apply(
-      [](const dot& id, timestamp time, expiry_ms expires_at, bool tombstone, const std::string& value) {
-        return encode_lww({time, id, expires_at, tombstone, value});
-      },
-      any_dot(), rc::gen::inRange<timestamp>(0, 4), rc::gen::inRange<expiry_ms>(0, 3), rc::gen::arbitrary<bool>(),
-      rc::gen::element<std::string>("", "a", "b", "longer value"));
+  return rc::gen::apply([](const dot& id, timestamp time, expiry_ms expires_at, bool tombstone,
+                           const std::string& value) { return encode_lww({time, id, expires_at, tombstone, value}); },
+                        any_dot(), rc::gen::inRange<timestamp>(0, 4), rc::gen::inRange<expiry_ms>(0, 3),
+                        rc::gen::arbitrary<bool>(), rc::gen::element<std::string>("", "a", "b", "longer value"));
 }
 
 /// `bytes` with a few bytes changed, put in, or cut off.

@@ -42,7 +42,7 @@ TEST(KeyRanges, BehaveLikeASetOfKeys) {
 
     std::set<std::string> both;
     for (const auto& x : keys_in(before))
-      if (model.count(x) > 0)
+      if (model.contains(x))
         both.insert(x);
     ASSERT_EQ(keys_in(ranges.common_with(before)), both) << step;
     std::string bytes;

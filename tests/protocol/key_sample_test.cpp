@@ -22,7 +22,7 @@ protected:
     reads_ = 0;
     auto scan = [this](const std::string& after, const sampled_key_visitor& visit) {
       for (auto key = std::upper_bound(keys_.begin(), keys_.end(), after); key != keys_.end(); ++key)
-        if (++reads_; !visit(*key, key->find("gone") == std::string::npos, value_bytes_))
+        if (++reads_; !visit(*key, !key->contains("gone"), value_bytes_))
           break;
     };
     return sample_keys(scan, seed);

@@ -43,11 +43,11 @@ inline std::map<node_id, double> fair_shares(const std::vector<member>& all, uin
     again = false;
     double weights = 0;
     for (const auto& m : all)
-      if (share.count(m.id) == 0)
+      if (!share.contains(m.id))
         weights += m.weight;
     auto rate = weights > 0 ? left / weights : 0;
     for (const auto& m : all) {
-      if (share.count(m.id) == 0 && m.weight * rate >= 1 - 1e-12) {
+      if (!share.contains(m.id) && m.weight * rate >= 1 - 1e-12) {
         share[m.id] = partitions;
         left -= 1;
         again = true;

@@ -244,7 +244,7 @@ std::string replay::object(const std::string& key, words& in) {
 /// What the specification has not described must not be there.
 std::string replay::objects_checked() const {
   for (const auto& [key, bytes] : current_->sink.objects)
-    if (described_.count(key) == 0 && (rule_ == conflict_rule::lww || means_something(key, stripped(*current_, key))))
+    if (!described_.contains(key) && (rule_ == conflict_rule::lww || means_something(key, stripped(*current_, key))))
       return "there should be no object of " + key;
   return {};
 }
@@ -311,10 +311,10 @@ void replay_schedules(conflict_rule rule, const std::string& kind) {
   std::string differs;
   for (ssize_t size = 0; differs.empty() && (size = getline(&line, &capacity, pipe.get())) > 0;) {
     auto text = std::string_view{line, static_cast<size_t>(size - 1)};
-    if (text.substr(0, 6) == "world ") {
+    if (text.starts_with("world ")) {
       ++worlds;
       seed = text;
-    } else if (text.substr(0, 6) != "state " && text.substr(0, 4) != "lww " && text.substr(0, 9) != "siblings ") {
+    } else if (!text.starts_with("state ") && !text.starts_with("lww ") && !text.starts_with("siblings ")) {
       step = text;
     }
     differs = run.step(text);

@@ -12,7 +12,7 @@ std::string key(size_t i) { return "k" + std::to_string(10 + i); }
 void damage(world& w, size_t node, bad_scan::kind how) {
   for (partition_id p = 0; p < w.cluster().partitions; ++p)
     for (auto place : {vnode_id{0, p}, other_place({0, p})})
-      w.damage_scans(node, place, {how, [](std::string_view name) { return name.substr(0, 2) == "k3"; }});
+      w.damage_scans(node, place, {how, [](std::string_view name) { return name.starts_with("k3"); }});
 }
 
 void scrub(world& w) {
@@ -81,8 +81,7 @@ void put_all(small_world& w, size_t node) {
     client_request r;
     r.what = client_request::kind::put;
     r.key = r.value = key(i);
-    w.submit(
-        node, r, [&](const client_reply& x) { acknowledged += x.status == errc::ok ? 1 : 0; }, [] {});
+    w.submit(node, r, [&](const client_reply& x) { acknowledged += x.status == errc::ok ? 1 : 0; }, [] {});
   }
   ASSERT_TRUE(w.await_answers());
   EXPECT_EQ(acknowledged, key_count);

@@ -43,8 +43,7 @@ struct outage_world : small_world {
     r.seen = {s.latest(), s.seen().excerpt({0, protocol::partition_of(key, cluster().partitions)}, key).encode(),
               s.encoded_past()};
     auto got = std::make_shared<std::optional<client_reply>>();
-    EXPECT_TRUE(submit(
-        node, r, [got](const client_reply& x) { *got = x; }, [] {}));
+    EXPECT_TRUE(submit(node, r, [got](const client_reply& x) { *got = x; }, [] {}));
     for (int i = 0; i < 9000 && !*got; ++i)
       run(std::chrono::milliseconds{1});
     for (const auto* past : {&got->value().past, &got->value().shown})

@@ -114,9 +114,7 @@ protected:
             writes,
             closed,
             faults,
-            [](bucket_id, const std::string&) {
-              return std::vector<size_t>{0, 1, 2};
-            },
+            [](bucket_id, const std::string&) { return std::vector<size_t>{0, 1, 2}; },
             [this](bucket_id, const std::string&) { return ownerships; }};
   }
   findings check_all() {

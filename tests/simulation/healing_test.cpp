@@ -13,8 +13,7 @@ struct causal_world : small_world {
     r.what = client_request::kind::put;
     r.key = key;
     r.value = "v";
-    EXPECT_TRUE(submit(
-        node, r, [](const client_reply& x) { EXPECT_EQ(x.status, errc::ok) << x.error; }, [] {}));
+    EXPECT_TRUE(submit(node, r, [](const client_reply& x) { EXPECT_EQ(x.status, errc::ok) << x.error; }, [] {}));
   }
   /// The third node is cut off for so long, and then each node writes a key.
   void expect_level_after_cut(milliseconds lasts, milliseconds within) {

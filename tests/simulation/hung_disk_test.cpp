@@ -54,8 +54,7 @@ TEST(HungDisk, AWriteThatWaitsForTheStoreDoesNotCountAsRepaired) {
   auto values_in_reply = [&w](size_t node, client_request r) {
     r.key = "k";
     auto values = std::make_shared<size_t>();
-    EXPECT_TRUE(w.submit(
-        node, std::move(r), [values](const client_reply& x) { *values = x.values.size(); }, [] {}));
+    EXPECT_TRUE(w.submit(node, std::move(r), [values](const client_reply& x) { *values = x.values.size(); }, [] {}));
     w.run(std::chrono::milliseconds{100});
     return *values;
   };

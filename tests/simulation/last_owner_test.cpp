@@ -41,8 +41,7 @@ TEST_P(LastOwners, TheirRemovalEndsAndThePartitionTakesWritesAgain) {
   put.what = client_request::kind::put;
   put.key = put.value = "k";
   std::optional<errc> status;
-  ASSERT_TRUE(w.submit(
-      other, put, [&status](const client_reply& x) { status = x.status; }, [] {}));
+  ASSERT_TRUE(w.submit(other, put, [&status](const client_reply& x) { status = x.status; }, [] {}));
   w.run(seconds{3});
   EXPECT_EQ(status, errc::ok);
 }

@@ -47,8 +47,7 @@ struct listing_world : small_world {
     if (what == client_request::kind::get)
       r.seen = {session.latest(), session.seen().excerpt({0, query.partition}, key).encode(), {}};
     auto got = std::make_shared<std::optional<client_reply>>();
-    EXPECT_TRUE(submit(
-        node, r, [got](const client_reply& x) { *got = x; }, [] {}));
+    EXPECT_TRUE(submit(node, r, [got](const client_reply& x) { *got = x; }, [] {}));
     return await(got);
   }
   void put(size_t node, const std::string& key, uint64_t ttl_ms = 0) {

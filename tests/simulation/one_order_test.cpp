@@ -29,8 +29,7 @@ touched_key count_was(uint64_t before) { return {"n", false, before, {}}; }
 /// What the checker says; empty: nothing.
 std::string found_in(const std::vector<ordered_step>& steps) {
   std::vector<violation> found;
-  check_one_order(
-      steps, [](size_t) { return "n1"; }, found);
+  check_one_order(steps, [](size_t) { return "n1"; }, found);
   return found.empty() ? "" : found.front().what;
 }
 

@@ -171,7 +171,7 @@ TEST(SlowNode, APrimaryWhoseLinksAllStallDoesNotDropBothBackupsAtOnce) {
     for (const auto& m : w.newest_ring().members)
       if (auto other = w.index_of(m.id); other != stalled) {
         w.cut(other, stalled);
-        w.after(milliseconds{before.in_sync.count(m.id) > 0 ? ms + 400 : ms},
+        w.after(milliseconds{before.in_sync.contains(m.id) ? ms + 400 : ms},
                 [&w, other, stalled] { w.heal(other, stalled); });
       }
     auto is_alone = [&] { return w.newest_ring().roles.begin()->second.in_sync == std::set{before.primary}; };

@@ -63,8 +63,7 @@ protected:
     r.what = client_request::kind::put;
     r.key = key;
     r.value = "v";
-    return w.submit(
-        node, r, [status](const client_reply& reply) { *status = reply.status; }, [] {});
+    return w.submit(node, r, [status](const client_reply& reply) { *status = reply.status; }, [] {});
   }
   /// Under which replica ids has the node named writes?
   size_t ids_of(size_t node) const {
@@ -412,8 +411,7 @@ protected:
     r.bucket = bucket;
     r.key = "k";
     r.value = "v";
-    w.submit(
-        node, r, [status](const client_reply& reply) { *status = reply.status; }, [] {});
+    w.submit(node, r, [status](const client_reply& reply) { *status = reply.status; }, [] {});
     w.run_until(w.now() + seconds{1});
     return *status;
   }

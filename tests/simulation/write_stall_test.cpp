@@ -27,8 +27,7 @@ protected:
     r.key = "k";
     r.value = value;
     r.context = std::move(context);
-    EXPECT_TRUE(w.submit(
-        0, r, [got](const client_reply& x) { *got = x; }, [] {}));
+    EXPECT_TRUE(w.submit(0, r, [got](const client_reply& x) { *got = x; }, [] {}));
     return got;
   }
   static std::vector<std::string> values(const reply& r) {

@@ -66,7 +66,7 @@ size_t structural_place(const fs::path& file, const std::string& bytes, std::mt1
     return any_of({anywhere, random() % 30, any_of(blocks), late + random() % 30, late - 1 - random() % 13,
                    blocks.back() + random() % 12, bytes.size() - 1 - random() % 12});
   }
-  if (file.extension() == ".log" || file.filename().string().rfind("MANIFEST", 0) == 0) {
+  if (file.extension() == ".log" || file.filename().string().starts_with("MANIFEST")) {
     auto records = records_in(bytes);
     return any_of({anywhere, 0, records.back(), any_of(records), any_of(records) + 4 + random() % 3});
   }

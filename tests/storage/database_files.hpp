@@ -12,7 +12,7 @@ namespace crema::storage::testing {
 inline std::vector<std::filesystem::path> files_of(const std::string& database, const std::string& kind) {
   std::vector<std::filesystem::path> found;
   for (const auto& entry : std::filesystem::directory_iterator{database})
-    if (entry.path().filename().string().find(kind) != std::string::npos)
+    if (entry.path().filename().string().contains(kind))
       found.push_back(entry.path());
   std::sort(found.begin(), found.end());
   return found;

@@ -33,8 +33,7 @@ protected:
     ASSERT_TRUE(store_->write(*batch).ok());
   }
   std::vector<bucket_keys> count(uint32_t partitions) {
-    keyspace_counter counter(
-        store_, partitions, [] { return now_ms; }, std::chrono::minutes{1});
+    keyspace_counter counter(store_, partitions, [] { return now_ms; }, std::chrono::minutes{1});
     std::promise<std::vector<bucket_keys>> found;
     counter.ask([&](const std::vector<bucket_keys>& x) { found.set_value(x); });
     return found.get_future().get();

@@ -66,7 +66,7 @@ TEST(Reclaimer, GivesBackTheSpaceOfDroppedVnodesAndOfNothingElse) {
   for (size_t v = 0; v < vnodes; ++v) {
     std::string value;
     auto found = db.db->Get({}, db.families[cf_data], data_key(vnode(v), "key-17"), &value);
-    EXPECT_EQ(found.ok(), dropped.count(vnode(v)) == 0) << v;
+    EXPECT_EQ(found.ok(), !dropped.contains(vnode(v))) << v;
   }
 }
 

@@ -93,7 +93,7 @@ protected:
   static std::vector<fs::path> files(const fs::path& in, const std::string& part) {
     std::vector<fs::path> found;
     for (const auto& entry : fs::directory_iterator{in})
-      if (entry.path().filename().string().find(part) != std::string::npos)
+      if (entry.path().filename().string().contains(part))
         found.push_back(entry.path());
     std::sort(found.begin(), found.end());
     return found;

@@ -34,7 +34,7 @@ public:
     EXPECT_EQ(::pipe(ready), 0);
     pid_ = ::fork();
     if (pid_ == 0) {
-      struct flock all {};
+      struct flock all{};
       all.l_type = F_WRLCK;
       auto held = ::fcntl(::open(file.c_str(), O_RDWR), F_SETLK, &all) == 0;
       if (::write(ready[1], held ? "y" : "n", 1) == 1)

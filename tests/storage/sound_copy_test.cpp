@@ -207,7 +207,7 @@ TEST_F(SoundCopy, ADroppedVnodeDoesNotReturnWithoutTheFileThatDroppedIt) {
   change([](write_batch&) {});
   ASSERT_TRUE(copy_after([&](const fs::path& db) {
     for (const auto& file : files())
-      if (contents_of(db / file).find(model[{{1, 1}, name(0)}].substr(50, 30)) != std::string::npos)
+      if (contents_of(db / file).contains(model[{{1, 1}, name(0)}].substr(50, 30)))
         fs::remove(db / file);
   }));
   EXPECT_FALSE(open_rocksdb(directory / "copy", {}, false).opened->get({1, 1}, name(5)).object);
@@ -279,7 +279,7 @@ TEST_F(SoundCopy, WithoutRoomItFreesLargeValuesAsItCopiesThem) {
   change([](write_batch&) {});
   auto on_disk = [this] {
     uint64_t sum = 0;
-    struct stat facts {};
+    struct stat facts{};
     for (const auto& entry : fs::directory_iterator{directory / "db"})
       sum +=
           entry.path().extension() == ".blob" && ::stat(entry.path().c_str(), &facts) == 0 ? facts.st_blocks * 512 : 0;
@@ -301,9 +301,8 @@ TEST_F(SoundCopy, WithoutRoomItFreesLargeValuesAsItCopiesThem) {
 TEST_F(SoundCopy, ADamagedLargeValueTouchesOnlyItsOwnVnode) {
   change([this](write_batch& batch) { put(batch, {1, 2}, "a first key", 5000); });
   change([](write_batch&) {});
-  auto made = copy_after([this](const fs::path& db) {
-    flip_stored(db, model[{{1, 2}, "a first key"}].substr(50, 30));
-  });
+  auto made =
+      copy_after([this](const fs::path& db) { flip_stored(db, model[{{1, 2}, "a first key"}].substr(50, 30)); });
   EXPECT_EQ(made.value().damaged_vnodes, 1U);
   EXPECT_EQ(lost_keys(), std::set<std::string>{"2a first key"});
 }

@@ -350,7 +350,7 @@ private:
     std::vector<node_id> others;
     std::vector<std::string> who;
     for (auto node : context().peers.owners_of(op_.partition, *op_.bucket))
-      if (behind_.count(node) > 0)
+      if (behind_.contains(node))
         who.push_back(context().env->name_of(node) + " lacks it");
       else
         others.push_back(node);

@@ -14,7 +14,7 @@ public:
   explicit cause_order(const operation_part& part) : operation_part(part) {}
 
   std::optional<node_id> lagging_dot_source() const { return lagging_dot_source_; }
-  bool is_lagging(node_id owner) const { return lagging_.count(owner) > 0; }
+  bool is_lagging(node_id owner) const { return lagging_.contains(owner); }
   void on_put(node_id to) {
     dot_source_ = to;
     if (protocol::planted(protocol::bug::increment_repeated))

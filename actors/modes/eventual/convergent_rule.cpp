@@ -341,7 +341,7 @@ private:
       return true;
     }
     auto& all = counts_.removals;
-    erase_if(all, [](const auto& entry) { return entry.expired(); });
+    std::erase_if(all, [](const auto& entry) { return entry.expired(); });
     removal_ = std::make_shared<const operation*>(&op_);
     all.emplace_back(removal_);
     return false;

@@ -142,7 +142,7 @@ std::string replica_set::missing_nodes(std::vector<node_id> nodes, bool has_wait
                       : !x.usable                             ? "down"
                       : lacks_room(node)                      ? "full"
                       : x.overloaded()                        ? "overloaded"
-                      : said_incomplete(node)                 ? (damaged.count(node) > 0 ? "damaged" : "incomplete")
+                      : said_incomplete(node)                 ? (damaged.contains(node) ? "damaged" : "incomplete")
                       : is_silent                             ? "silent"
                                                               : nullptr;
     if (why != nullptr && ++count <= named_max)

@@ -30,7 +30,7 @@ void catch_up_sender::share_rate() {
   std::map<node_id, senders> by_receiver;
   for (const auto& [id, roles] : ring.roles)
     for (auto node : protocol::owners_to_be(ring, id)) {
-      if (roles.in_sync.count(node) > 0)
+      if (roles.in_sync.contains(node))
         continue;
       auto& x = by_receiver[node];
       x.nodes.insert(roles.primary);

@@ -61,7 +61,7 @@ bool round_operation::takes_rounds(node_id node) const {
 /// A primary in this zone is as near as another node's backup, and refuses less.
 node_id round_operation::nearest_backup(const protocol::strong::partition_roles& roles) const {
   const auto& peers = context_.peers;
-  if (peers.distances().is_remote(roles.primary) && roles.in_sync.count(peers.self()) == 0)
+  if (peers.distances().is_remote(roles.primary) && !roles.in_sync.contains(peers.self()))
     for (auto node : roles.in_sync)
       if (!peers.distances().is_remote(node) && !peers[node].is_straggler && !peers[node].drained && takes_rounds(node))
         return node;

@@ -172,7 +172,7 @@ bool strong_operation::may_yet_be_refused() const {
 
 bool strong_operation::has_silenced_primary(const protocol::strong::partition_roles& known) const {
   return long_at_ && *long_at_ != known.primary &&
-         (known.deposed.count(*long_at_) > 0 || !context_.peers[*long_at_].usable);
+         (known.deposed.contains(*long_at_) || !context_.peers[*long_at_].usable);
 }
 
 /// For a request that cannot be sent now. A waiting pop would hold up this node's stop, and a node that its peers have
@@ -366,7 +366,7 @@ void strong_operation::on_inquiry_answer(std::string encoded) {
   auto has_not_run = encoded == protocol::strong::encode(protocol::strong::internal::not_run_reply());
   auto is_error = !encoded.empty() && encoded.front() == static_cast<char>(commands::reply::kind::error);
   // A script can write and then return an error of its own.
-  auto rejects_inquiry = is_error && encoded.find(protocol::strong::internal::name::outcome) != std::string::npos;
+  auto rejects_inquiry = is_error && encoded.contains(protocol::strong::internal::name::outcome);
   if (rejects_inquiry || ((is_error || has_not_run) && context_.env->shared->awaited.locked()->has_older_peer()))
     return give_up(fmt::format("the primary of partition {} has not kept the reply", partition));
   if (!has_not_run)

@@ -43,7 +43,7 @@ std::vector<explanation::fields> strong_requests::explain_nodes(const protocol::
     if (node != roles.primary)
       add(node, "in sync");
   for (auto node : protocol::owners_to_be(ring, found->first))
-    if (roles.in_sync.count(node) == 0)
+    if (!roles.in_sync.contains(node))
       add(node, "not in sync");
   return rows;
 }

@@ -132,20 +132,20 @@ void strong_rules::on_ring() {
     return held_.all.erase(x);
   };
   for (auto x = held_.all.begin(); x != held_.all.end();)
-    x = ring.roles.count(x->first) > 0 ? std::next(x) : drop(x);
+    x = ring.roles.contains(x->first) ? std::next(x) : drop(x);
   place_new_disks();
   for (const auto& [id, roles] : ring.roles) {
     if (!context_.has_partition(id.partition) || !named_)
       continue;
     auto owners = protocol::owners_to_be(ring, id);
-    auto in_sync = roles.in_sync.count(env.self) > 0;
+    auto in_sync = roles.in_sync.contains(env.self);
     auto is_owner = contains(owners, env.self);
     auto found = held_.all.find(id);
     // While the longest log is looked for, each holder has to answer, also one that has nothing.
     if (!in_sync && !is_owner && found == held_.all.end() && !roles.unsure())
       continue;
     auto holders = holders_of(ring, id);
-    if (in_sync || is_owner || holders.count(env.self) > 0) {
+    if (in_sync || is_owner || holders.contains(env.self)) {
       // The primary began after this disk was named, and the node was never left out: if it holds nothing, nothing was
       // ever there.
       auto is_new = in_sync && ring.find(env.self)->named <= roles.term;
@@ -346,7 +346,7 @@ void strong_rules::answer(const answer_fn& answer) {
       has_waiters ? ++with_waiters_ : --with_waiters_;
     x->busy = x->partition->is_busy();
   }
-  erase_if(held_.busy, [](const held_partition* x) { return !x->busy; });
+  std::erase_if(held_.busy, [](const held_partition* x) { return !x->busy; });
 }
 
 void strong_rules::publish_events(vnode_id id, protocol::strong::primary& primary) {

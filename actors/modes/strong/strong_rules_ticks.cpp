@@ -109,7 +109,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     }
     if (auto roles = x->partition->proposed_roles(leaves, chosen, now))
       wanted.emplace(id, std::move(*roles));
-    auto has_work = is_paused || chosen != env.self || wanted.count(id) > 0 || x->partition->needs_ticks();
+    auto has_work = is_paused || chosen != env.self || wanted.contains(id) || x->partition->needs_ticks();
     held_.ticks.on_visited(id, x->ticks, has_work ? 0 : ticks_until_expiry(*x, wall));
     if (x->partition->is_busy() || x->partition->has_chores() || x->has_waiters != x->has_blocked_clients())
       held_.wake(*x);

@@ -7,11 +7,13 @@ namespace crema {
 bool write_rounds::is_under_way() const {
   constexpr std::chrono::milliseconds round_max{10}, slow_sync{5}, slow_round_max{1};
   auto age = context_.env().own_time() - began_;
-  return age < round_max && any_of(held_.busy, [&](const held_partition* x) {
-           return x->in_round && x->partition->awaits_others() &&
-                  (age < slow_round_max || !needs_fsync(*x) ||
-                   context_.env().shared->leases.last_sync_time() < slow_sync);
-         });
+  return age < round_max && any_of(
+                                held_.busy,
+                                [&](const held_partition* x) {
+                                  return x->in_round && x->partition->awaits_others() &&
+                                         (age < slow_round_max || !needs_fsync(*x) ||
+                                          context_.env().shared->leases.last_sync_time() < slow_sync);
+                                });
 }
 
 void write_rounds::collect() {

@@ -16,7 +16,7 @@ result<std::unique_ptr<backup_target>> target_at(const std::string& place) {
   }
   // "gs://bucket", "host:/path" and a mistyped "s3:bucket" must not become local folders.
   if (auto first = to_lower(place.substr(0, place.find('/')));
-      !first.empty() && (first.back() == ':' || first.rfind("s3:", 0) == 0))
+      !first.empty() && (first.back() == ':' || first.starts_with("s3:")))
     return fail("backups cannot be kept at " + first.substr(0, first.find(':')) +
                 ":... (allowed: s3://BUCKET/PREFIX, or a directory; write ./ before a directory with such a name)");
   return std::make_unique<local_target>(place);

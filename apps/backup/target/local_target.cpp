@@ -41,7 +41,7 @@ bool wait_for_flock(int file, int kind, std::chrono::seconds patience) {
 
 /// @returns false if the file system has no record locks.
 bool announce_writer(int directory) {
-  struct flock own {};
+  struct flock own{};
   own.l_type = F_RDLCK;
   own.l_start = ::getpid();
   own.l_len = 1;
@@ -49,7 +49,7 @@ bool announce_writer(int directory) {
 }
 
 std::optional<int64_t> find_other_writer(int directory) {
-  struct flock any {};
+  struct flock any{};
   any.l_type = F_WRLCK;
   if (::fcntl(directory, F_OFD_GETLK, &any) != 0 || any.l_type == F_UNLCK)
     return std::nullopt;

@@ -83,7 +83,7 @@ bool is_passing_error(long status, const std::string& code) {
                                            "ServiceUnavailable",
                                            "SlowDown",
                                            "XAmzContentSHA256Mismatch"};
-  return (status >= 500 && status != 501) || status == 408 || status == 429 || codes.count(code) > 0;
+  return (status >= 500 && status != 501) || status == 408 || status == 429 || codes.contains(code);
 }
 
 const char* advice_for(long status, const std::string& code) {
@@ -128,23 +128,23 @@ bool s3_client::pause_after(uint32_t attempts) const {
   return true;
 }
 
-tl::expected<s3_reply, s3_client::attempt_failure> s3_client::attempt(s3_request& x) {
+std::expected<s3_reply, s3_client::attempt_failure> s3_client::attempt(s3_request& x) {
   auto reply = transfer(x);
   if (!reply)
     return reply;
   if (x.method == "PUT" && reply->is_success() && has_stored_other_bytes(x, *reply)) {
     if (x.former_etag)
       x.former_etag = reply->headers["etag"];
-    return tl::make_unexpected(attempt_failure{"the server has stored other bytes than were sent", true});
+    return std::unexpected(attempt_failure{"the server has stored other bytes than were sent", true});
   }
   const auto& expected = x.expected_errors;
   // The completion of an upload can report an error after the status 200.
-  if (reply->is_success() ? x.root.empty() || reply->body.find("</" + x.root + ">") != std::string::npos
+  if (reply->is_success() ? x.root.empty() || reply->body.contains("</" + x.root + ">")
                           : contains(expected, reply->status))
     return reply;
   auto code = xml_text(reply->body, "Code"), message = xml_text(reply->body, "Message");
   auto text = !code.empty() ? " " + code + ": " + message : reply->is_success() ? ", but no whole reply of S3" : "";
-  return tl::make_unexpected(
+  return std::unexpected(
       attempt_failure{fmt::format("HTTP {}{}{}", reply->status, harmless(without_secrets(text).substr(0, 400)),
                                   advice_for(reply->status, code)),
                       is_passing_error(reply->status, code) || (reply->is_success() && code.empty())});
@@ -171,7 +171,7 @@ std::string s3_client::without_secrets(std::string text) const {
 }
 
 /// Follows no redirect, so that the credentials reach only the configured server.
-tl::expected<s3_reply, s3_client::attempt_failure> s3_client::transfer(const s3_request& x) {
+std::expected<s3_reply, s3_client::attempt_failure> s3_client::transfer(const s3_request& x) {
   constexpr long transfer_s_max = 900;
   std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers{nullptr, curl_slist_free_all};
   for (const auto& line : headers_of(x, settings_))
@@ -196,7 +196,7 @@ tl::expected<s3_reply, s3_client::attempt_failure> s3_client::transfer(const s3_
   set(CURLOPT_AWS_SIGV4, ("aws:amz:" + settings_.region + ":s3").c_str());
   set(CURLOPT_USERNAME, settings_.key_id.c_str());
   set(CURLOPT_PASSWORD, settings_.secret.c_str());
-  if (settings_.bucket_url.rfind("http://", 0) == 0) // The proxy of http_proxy could read the backup and the token.
+  if (settings_.bucket_url.starts_with("http://")) // The proxy of http_proxy could read the backup and the token.
     set(CURLOPT_PROXY, "");
   if (!settings_.ca_bundle.empty())
     set(CURLOPT_CAINFO, settings_.ca_bundle.c_str());
@@ -219,11 +219,11 @@ tl::expected<s3_reply, s3_client::attempt_failure> s3_client::transfer(const s3_
   if (code == CURLE_OK)
     return reply;
   if (code == CURLE_WRITE_ERROR)
-    return tl::make_unexpected(attempt_failure{"the reply is too long", false});
+    return std::unexpected(attempt_failure{"the reply is too long", false});
   if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-    return tl::make_unexpected(attempt_failure{
+    return std::unexpected(attempt_failure{
         "the server's certificate cannot be verified (AWS_CA_BUNDLE names a file of trusted certificates)", false});
-  return tl::make_unexpected(attempt_failure{curl_easy_strerror(code), code != CURLE_URL_MALFORMAT});
+  return std::unexpected(attempt_failure{curl_easy_strerror(code), code != CURLE_URL_MALFORMAT});
 }
 
 result<void> s3_client::for_each_page(s3_request x, const std::map<std::string, std::string>& markers,

@@ -70,9 +70,9 @@ private:
     std::string text;
     bool is_passing;
   };
-  tl::expected<s3_reply, attempt_failure> attempt(s3_request& x);
+  std::expected<s3_reply, attempt_failure> attempt(s3_request& x);
   bool has_stored_other_bytes(const s3_request& x, s3_reply& reply);
-  tl::expected<s3_reply, attempt_failure> transfer(const s3_request& x);
+  std::expected<s3_reply, attempt_failure> transfer(const s3_request& x);
   bool pause_after(uint32_t attempts) const;
   std::string without_secrets(std::string text) const;
 

@@ -33,7 +33,7 @@ std::chrono::seconds time_since_boot() {
 /// Processes with the same id see each other's pids. Empty: unknown.
 std::string machine_id() {
   auto boot = storage::read_file("/proc/sys/kernel/random/boot_id").bytes;
-  struct stat pids {};
+  struct stat pids{};
   if (!boot || ::stat("/proc/self/ns/pid", &pids) != 0)
     return "";
   return fmt::format("{:016x}", std::hash<std::string>{}(*boot + std::to_string(pids.st_ino)));
@@ -67,7 +67,7 @@ s3_lock::~s3_lock() {
     return;
   // A renewal that was cut off may have left a second object. What cannot be removed expires.
   for (const auto& x : client_.list(locks_folder).value_or(std::vector<s3_entry>{}))
-    if (x.name.rfind(holder_, 0) == 0 && !client_.remove(lock_path(x.name)))
+    if (x.name.starts_with(holder_) && !client_.remove(lock_path(x.name)))
       break;
 }
 
@@ -76,7 +76,7 @@ std::string s3_lock::own_name(uint64_t renewal) const { return fmt::format("{}{:
 
 bool s3_lock::conflicts_with(const std::string& name) const {
   auto rival = kind_ == kind::read ? kind::prune : kind_ == kind::prune ? kind::read : kind::write;
-  return name.rfind(holder_, 0) != 0 && name.rfind(prefix_of(rival), 0) == 0;
+  return !name.starts_with(holder_) && name.starts_with(prefix_of(rival));
 }
 
 result<bool> s3_lock::acquire() {
@@ -116,7 +116,7 @@ result<std::vector<std::string>> s3_lock::find_rivals() {
                 " cannot be locked: the server does not list an object that it has just stored");
   std::vector<std::string> rivals;
   for (const auto& x : locks) {
-    if (x.name.rfind(holder_, 0) == 0)
+    if (x.name.starts_with(holder_))
       continue;
     auto modified = seconds_of_timestamp(x.modified);
     auto is_stale = (now && modified && *now - *modified > lock_lease.count()) || has_ended_here(x.name);
@@ -124,7 +124,7 @@ result<std::vector<std::string>> s3_lock::find_rivals() {
       CREMA_CHECK(client_.remove(lock_path(x.name)));
     if (!is_stale && conflicts_with(x.name))
       rivals.push_back(x.name);
-    has_seen_writer_ = has_seen_writer_ || (!is_stale && x.name.rfind(prefix_of(kind::write), 0) == 0);
+    has_seen_writer_ = has_seen_writer_ || (!is_stale && x.name.starts_with(prefix_of(kind::write)));
   }
   return rivals;
 }

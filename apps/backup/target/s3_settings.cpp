@@ -40,9 +40,8 @@ std::string first_of(std::initializer_list<std::string> values) {
 }
 
 bool has_only(std::string_view text, std::string_view signs) {
-  return all_of(text, [signs](unsigned char c) {
-    return std::isalnum(c) != 0 || signs.find(static_cast<char>(c)) != std::string_view::npos;
-  });
+  return all_of(text,
+                [signs](unsigned char c) { return std::isalnum(c) != 0 || signs.contains(static_cast<char>(c)); });
 }
 
 bool has_control_character(std::string_view text) {
@@ -148,7 +147,7 @@ result<void> read_endpoint(ini_section& profile, s3_settings& x) {
   if (endpoint.empty())
     endpoint = "https://s3." + x.region + (x.region.rfind("cn-", 0) == 0 ? ".amazonaws.com.cn" : ".amazonaws.com");
   endpoint.erase(endpoint.find_last_not_of('/') + 1);
-  if ((endpoint.rfind("http://", 0) != 0 && endpoint.rfind("https://", 0) != 0) || !has_only(endpoint, ".-_:/[]"))
+  if ((!endpoint.starts_with("http://") && endpoint.rfind("https://", 0) != 0) || !has_only(endpoint, ".-_:/[]"))
     return fail("the endpoint of S3 is malformed (allowed: https://HOST[:PORT] or http://HOST[:PORT])");
   x.bucket_url = is_in_host ? endpoint.insert(endpoint.find("//") + 2, x.bucket + ".") : endpoint + "/" + x.bucket;
   return {};

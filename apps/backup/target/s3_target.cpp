@@ -31,7 +31,7 @@ public:
     piece_ = reply.is_success() ? std::move(reply.body) : "";
     auto range = reply.status == 206 ? reply.headers["content-range"] : "";
     auto expected = fmt::format("bytes {}-{}/", offset_, offset_ + piece_.size() - 1);
-    auto size = range.rfind(expected, 0) == 0   ? protocol::parse_whole<uint64_t>(range.substr(expected.size()))
+    auto size = range.starts_with(expected)     ? protocol::parse_whole<uint64_t>(range.substr(expected.size()))
                 : range.empty() && offset_ == 0 ? std::optional<uint64_t>{piece_.size()}
                                                 : std::nullopt;
     if (!size || (offset_ > 0 && size != size_))
@@ -116,7 +116,7 @@ result<void> s3_target::write(const std::string& name, std::string_view bytes) {
 /// An attempt that was given up may still arrive. The condition keeps it from replacing a later version.
 result<bool> s3_target::write_if_unchanged(s3_request put) {
   const auto& name = *put.name;
-  if (etags_.count(name) == 0)
+  if (!etags_.contains(name))
     CREMA_CHECK(fetch("HEAD", name));
   auto known = etags_.extract(name).mapped(); // After a failure the ETag is unknown.
   put.former_etag = known;
@@ -149,7 +149,7 @@ result<void> s3_target::remove(const std::string& name) {
     return lock_->check().and_then([this] { return pruning_lock_ ? pruning_lock_->check() : result<void>{}; });
   };
   // In Amazon S3 a folder ends with its last file. Other servers list it until it is removed.
-  return client_.remove(name.find('/') == std::string::npos ? name + "/" : name, guard);
+  return client_.remove(!name.contains('/') ? name + "/" : name, guard);
 }
 
 } // namespace crema::cli

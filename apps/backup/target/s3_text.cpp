@@ -19,9 +19,9 @@ std::optional<std::string> decode_entity(std::string_view name) {
   for (const auto& [known, character] : xml_entities)
     if (name == known)
       return std::string{character};
-  auto code = name.substr(0, 2) == "#x"  ? protocol::parse_whole<uint32_t>(name.substr(2), 16)
-              : name.substr(0, 1) == "#" ? protocol::parse_whole<uint32_t>(name.substr(1))
-                                         : std::nullopt;
+  auto code = name.starts_with("#x")  ? protocol::parse_whole<uint32_t>(name.substr(2), 16)
+              : name.starts_with("#") ? protocol::parse_whole<uint32_t>(name.substr(1))
+                                      : std::nullopt;
   if (!code || *code > 0x10ffff)
     return std::nullopt;
   constexpr uint32_t first_bytes[] = {0, 0xc0, 0xe0, 0xf0}; // UTF-8, by the number of bytes that follow.
@@ -37,8 +37,8 @@ std::optional<std::string> decode_entity(std::string_view name) {
 std::string percent_encoded(std::string_view text, std::string_view kept) {
   std::string encoded;
   for (auto c : text)
-    if (auto byte = static_cast<unsigned char>(c); std::isalnum(byte) != 0 || c == '-' || c == '.' || c == '_' ||
-                                                   c == '~' || kept.find(c) != std::string_view::npos)
+    if (auto byte = static_cast<unsigned char>(c);
+        std::isalnum(byte) != 0 || c == '-' || c == '.' || c == '_' || c == '~' || kept.contains(c))
       encoded += c;
     else
       encoded += fmt::format("%{:02X}", byte);

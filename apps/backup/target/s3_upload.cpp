@@ -118,7 +118,7 @@ result<void> s3_upload::abort_all(s3_client& client, s3_lock& lock) {
   CREMA_CHECK(client.for_each_page(
       listing, {{"NextKeyMarker", "key-marker"}, {"NextUploadIdMarker", "upload-id-marker"}}, [&](auto page) {
         for (auto x : xml_elements(page, "Upload"))
-          if (auto key = xml_text(x, "Key"); key.rfind(prefix, 0) == 0 && is_file_of_backup(key.substr(prefix.size())))
+          if (auto key = xml_text(x, "Key"); key.starts_with(prefix) && is_file_of_backup(key.substr(prefix.size())))
             aborts.push_back(abort_request(key.substr(prefix.size()), xml_text(x, "UploadId")));
       }));
   for (auto& x : aborts) {

@@ -9,7 +9,7 @@ namespace crema::cli::serving {
 
 namespace {
 
-bool is_long_flag(const std::string& word) { return word.size() > 2 && word.rfind("--", 0) == 0; }
+bool is_long_flag(const std::string& word) { return word.size() > 2 && word.starts_with("--"); }
 
 /// The flag, followed by the values that the same argument holds: "--port=7000", or "--save 60 1" in a Compose file.
 std::vector<std::string> words_in_flag(const std::string& argument) {

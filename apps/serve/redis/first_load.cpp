@@ -28,7 +28,7 @@ result<void> refuse_one_shard(const std::string& nodes_file, const std::string& 
     return fail(file.what.error);
   auto text = file.bytes.value_or("");
   auto lines = split(text, '\n');
-  auto is_master = [](std::string_view line) { return line.find("master") != std::string_view::npos; };
+  auto is_master = [](std::string_view line) { return line.contains("master"); };
   if (std::count_if(lines.begin(), lines.end(), is_master) < 2)
     return {};
   return fail(fmt::format("{} holds only one shard of the Redis Cluster in {}. Start with another --dir, and give the "

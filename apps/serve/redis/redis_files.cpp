@@ -59,7 +59,7 @@ result<importer::redis_data> files_to_load(const serve_options& options) {
 importer::source_glance glance_at_file(const std::string& path) {
   if (std::error_code unused; path.empty() || std::filesystem::file_size(path, unused) == 0)
     return {};
-  return open_redis_file(path).map(importer::glance_at).value_or(importer::source_glance{true, false});
+  return open_redis_file(path).transform(importer::glance_at).value_or(importer::source_glance{true, false});
 }
 
 std::string digest_of_file(const std::string& path) {

@@ -210,7 +210,7 @@ unexpected unknown_directive(const directive& x, std::vector<std::string> known)
     known.push_back(name);
   for (const auto& row : all_unused_directives())
     for (auto entry : split(row.names))
-      if (entry.find('*') == std::string_view::npos)
+      if (!entry.contains('*'))
         known.emplace_back(entry.substr(0, entry.find('=')));
   for (auto& name : known) // nearest() compares with underscores.
     std::replace(name.begin(), name.end(), '-', '_');

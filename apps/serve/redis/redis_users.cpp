@@ -54,7 +54,7 @@ result<void> read_redis_users(std::vector<directive> lines, const directive* acl
       line.values = words_without_quoting(line.values.front());
     if (line.values.empty() || !gateway::acl::is_user_name(line.values.front()))
       return line.wrong("needs a name without spaces");
-    if (out.users.stored.count(line.values.front()) > 0)
+    if (out.users.stored.contains(line.values.front()))
       return line.wrong(config::quoted(line.values.front()) + " is defined twice");
     if (auto added = out.users.add(line.values, out.all_channels, {}); !added)
       return line.wrong(added.error().text);

@@ -105,7 +105,7 @@ public:
     for (const auto& other : k_.writes)
       for (const auto& [name, x] : other.delta->cells) {
         auto is_removed = w_.delta->removes(name), is_seen = read_.context.contains(other.id);
-        auto is_present = read_.state.cells.count(name) > 0;
+        auto is_present = read_.state.cells.contains(name);
         auto must_go = is_present ? has_to_go(name) : is_seen && wanted_.replaces(name.first);
         if (is_expiry(name.first))
           continue;

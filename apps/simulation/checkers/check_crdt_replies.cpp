@@ -96,7 +96,7 @@ private:
   /// @returns true if there are such resets.
   bool drop_overtaken_runs(crdt_state& state) const {
     auto before = state.runs.size();
-    erase_if(state.runs, [this](const auto& x) {
+    std::erase_if(state.runs, [this](const auto& x) {
       auto is_seen_reset = [&](const write_record& reset) {
         const auto* run = find_value(reset.delta->runs, x.first);
         return run != nullptr && run->reset >= x.second.last && any_of(k_.writes, [&](const write_record& w) {
@@ -192,7 +192,7 @@ private:
       if (sums.size() > sums_max)
         return true;
     }
-    return sums.count(more) > 0;
+    return sums.contains(more);
   }
 
   /// A SET whose deadline passes while it reads has the effect of DEL.

@@ -245,7 +245,7 @@ void check_listings(const evidence& e, const model& m, const std::vector<listed_
 
 void check_sets(const evidence& e, const model& m, findings& out) {
   for (const auto& [where, k] : m.keys()) {
-    if (k.key.rfind("set", 0) != 0)
+    if (!k.key.starts_with("set"))
       continue;
     for (auto r : k.reads) {
       const auto& read = e.operations[r];
@@ -260,7 +260,7 @@ void check_sets(const evidence& e, const model& m, findings& out) {
         if (!must_see(e, k, op, read))
           continue;
         for (auto element : elements_of(op.request.value))
-          if (present.count(element) == 0)
+          if (!present.contains(element))
             out.push_back({"no acknowledged write lost",
                            fmt::format("{}: the set lacks element {}: {}", describe(read, e.cluster), element,
                                        describe(op, e.cluster)),
@@ -280,8 +280,8 @@ void check_buckets(const evidence& e, findings& out) {
     if (!e.knew_bucket || e.faults.paused(op.node, from, op.completed) > sim_time{})
       continue;
     auto knew = [&](bool there) { return e.knew_bucket(op.node, op.request.bucket, there, from, op.completed); };
-    auto refused = op.status == errc::not_owner && (op.error.find("no such bucket") != std::string::npos ||
-                                                    op.error.find("bucket was dropped") != std::string::npos);
+    auto refused = op.status == errc::not_owner &&
+                   (op.error.contains("no such bucket") || op.error.contains("bucket was dropped"));
     if (refused ? knew(true) : knew(false))
       out.push_back({"buckets are there as agreed",
                      fmt::format("{}, and yet its node has known for long that the bucket is {}",
@@ -298,7 +298,7 @@ void check_replies(const evidence& e, findings& out) {
   for (const auto& op : e.operations.operations())
     if (op.request.what == client_request::kind::amend && e.bucket(op.request.bucket).is_convergent())
       for (const auto& command : crdt_commands_of(op.request))
-        if (adding.count(command.front()) > 0)
+        if (adding.contains(command.front()))
           collections.emplace(op.request.bucket, op.request.key);
   for (const auto& op : e.operations.operations()) {
     if (op.must_succeed && op.result != outcome::ok)
@@ -315,7 +315,7 @@ void check_replies(const evidence& e, findings& out) {
     if (op.request.reads_for_write() && !(op.request.write.is_default() && op.request.write_owners.is_default()))
       allowed += e.cluster.read_timeout; // The read may be repeated with the write's lower quorum.
     // A read can wait only for its own large key. A write also waits for other long work on its vnode.
-    if (op.is_read() ? collections.count({op.request.bucket, op.request.key}) > 0
+    if (op.is_read() ? collections.contains({op.request.bucket, op.request.key})
                      : e.bucket(op.request.bucket).is_convergent())
       allowed += std::max<std::chrono::milliseconds>(waits_max * e.cluster.read_timeout, std::chrono::seconds{6});
     auto began = op.invoked; // A pipelined write of a session has its time after the writes before it.

@@ -185,7 +185,7 @@ private:
     return result;
   }
 
-  bool is_lost(const write_record& w) const { return w.closed || lost_.count({w.vnode, w.id}) > 0; }
+  bool is_lost(const write_record& w) const { return w.closed || lost_.contains({w.vnode, w.id}); }
 
   /// Most owners have crashed before it was on their disks: they go on without it until they meet one that has kept it.
   bool is_forgotten(const key_model& k, size_t w, const operation& read) const {

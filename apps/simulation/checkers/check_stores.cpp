@@ -19,7 +19,7 @@ constexpr const char* exact_clock = "clock and state agree";
 std::vector<stored_vnode> synced_vnodes(const evidence& e, const storage::store& store) {
   auto all = vnodes_of(store);
   auto strong = [&e](const stored_vnode& x) { return e.bucket(x.id.bucket).has_primaries(); };
-  erase_if(all, strong);
+  std::erase_if(all, strong);
   return all;
 }
 
@@ -150,7 +150,7 @@ void check_store(const evidence& e, const model& m, size_t node, const storage::
         check.check_siblings(stored);
     }
     auto scanned = store.scan(place, {}, [&, id = vnode](std::string_view key, std::string_view) {
-      if (expected.count(std::string{key}) == 0)
+      if (!expected.contains(std::string{key}))
         out.push_back({"nothing invented",
                        fmt::format("{} holds a key that nobody wrote: {}/{}", e.cluster.nodes[node].name,
                                    e.bucket(id.bucket).name, key),
@@ -181,7 +181,7 @@ std::string state_of(const storage::store& store, vnode_id vnode, const key_mode
   auto x = protocol::decode_siblings(stored);
   if (!x)
     return stored;
-  erase_if(x->siblings, [&](const auto& s) { return protocol::expired(s.expires_at, now_ms); });
+  std::erase_if(x->siblings, [&](const auto& s) { return protocol::expired(s.expires_at, now_ms); });
   // What it names as replaced although the clock lacks it may have been lost with a disk, and is nowhere.
   x->seen = {};
   x->amendments.clear();
@@ -379,7 +379,7 @@ void check_held(const evidence& e, size_t node, const std::map<std::string, uint
 void check_settled(const evidence& e, size_t node, const std::map<std::string, uint64_t>& counters, findings& out) {
   const auto& name = e.cluster.nodes[node].name;
   auto count = [&](const char* counter) { return value_or(counters, counter, {}); };
-  if (counters.count("in_flight") == 0 || count("status_unanswered") > 0)
+  if (!counters.contains("in_flight") || count("status_unanswered") > 0)
     out.push_back({"bounded memory", fmt::format("{} does not tell its counters: an actor is stuck", name), {}});
   if (count("unfit") > 0)
     out.push_back({"serves again after faults", name + " still calls itself unfit", {}});
@@ -396,7 +396,7 @@ void check_scrubs(const evidence& e, size_t node, const std::map<std::string, ui
   std::vector<const char*> names{"scrub_repaired", "scrub_restored"}; // These count keys of the other modes.
   if (!e.faults.has_short_scans)
     names.push_back("scrub_differences");
-  if (!e.faults.has_short_scans && counters.count("strong_damage_findings") > 0)
+  if (!e.faults.has_short_scans && counters.contains("strong_damage_findings"))
     names.push_back("strong_damage_findings");
   for (const auto* counter : names)
     if (auto found = counters.find(counter); found == counters.end() || found->second > 0)

@@ -102,7 +102,7 @@ std::string run_on_hash_or_set(modeled_value& x, const model_words& args) {
   if (name == "HGETALL" || name == "SMEMBERS")
     return all_named(x);
   if (name == "HGET")
-    return x.named.count(args[2]) > 0 ? x.named[args[2]] : "nil";
+    return x.named.contains(args[2]) ? x.named[args[2]] : "nil";
   if (name == "SISMEMBER")
     return std::to_string(x.named.count(args[2]));
   auto before = x.named.size();

@@ -23,7 +23,7 @@ std::vector<std::vector<std::string>> crdt_commands_of(const client_request& req
 crdt_effect::crdt_effect(const client_request& request, crdt_content before) : after(std::move(before)) {
   for (const auto& args : crdt_commands_of(request)) {
     reply += (reply.empty() ? "" : " ") + run(args);
-    if (args[0].find("incrby") != std::string::npos)
+    if (args[0].contains("incrby"))
       count_at = split(reply, ' ').size() - 1;
   }
 }
@@ -60,7 +60,7 @@ std::string crdt_effect::run(const std::vector<std::string>& args) {
 std::string crdt_effect::run_on_members(const std::string& type, const std::vector<std::string>& args) {
   const auto& name = args[0];
   auto size = after.members.size();
-  if (name.find("incrby") != std::string::npos) {
+  if (name.contains("incrby")) {
     crdt_slot slot{type, type == "string" ? "" : args[type == "hash" ? 2 : 3]};
     auto amount = std::stoll(args[type == "hash" ? 3 : 2]);
     added[slot] += amount;

@@ -14,7 +14,7 @@ std::vector<std::vector<std::string>> crdt_commands_of(const client_request& req
 class crdt_effect {
 public:
   crdt_effect(const client_request& request, crdt_content before);
-  bool replaces(const crdt_slot& slot) const { return replaces_key_ || replaced_.count(slot) > 0; }
+  bool replaces(const crdt_slot& slot) const { return replaces_key_ || replaced_.contains(slot); }
 
   /// A ZADD with GT or LT that leaves a better score may write its own one beside it. Chooses that for the slot.
   void write_beside(const crdt_slot& slot);

@@ -61,7 +61,7 @@ struct story_write {
 bool is_received(const evidence& e, const operation& op, const operation& write) {
   vnode_id vnode{op.request.bucket, protocol::partition_of(op.request.key, e.cluster.partitions)};
   return op.result == outcome::ok && !op.has_wider_context && write.acknowledged() &&
-         op.context.contains(write.written) && e.closed.count({vnode, write.written}) == 0;
+         op.context.contains(write.written) && !e.closed.contains({vnode, write.written});
 }
 
 class promise_check {
@@ -191,7 +191,7 @@ void check_burst(const evidence& e, const key_model& k, findings& out) {
   };
   for (auto i : k.requests)
     for (auto j : k.requests)
-      if (const auto& a = e.operations[i], &b = e.operations[j];
+      if (const auto &a = e.operations[i], &b = e.operations[j];
           i < j && a.acknowledged() && b.acknowledged() && a.node == b.node && a.written.replica == b.written.replica &&
           a.completed >= b.invoked && !counts(a, b) && !counts(b, a))
         out.push_back(
@@ -211,7 +211,7 @@ void check_record(const evidence& e, const key_model& k, const operation& read, 
       continue;
     crdt_effect write{e.operations[i].request, {}};
     for (const auto& [slot, score] : write.assigned)
-      if (shown.count(slot) == 0 || (score - shown[slot]) * write.direction > 0)
+      if (!shown.contains(slot) || (score - shown[slot]) * write.direction > 0)
         out.push_back({"the best score stays",
                        fmt::format("{}: it shows {} after {}", describe(read, e.cluster), show_values(shown),
                                    describe(e.operations[i], e.cluster)),

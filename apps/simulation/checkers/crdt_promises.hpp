@@ -22,7 +22,7 @@ namespace crdt_story {
 constexpr std::string_view cart = "cart", limiter = "limiter", sketch = "sketch", burst = "burst", record = "record";
 } // namespace crdt_story
 
-inline bool is_key_of(std::string_view key, std::string_view story) { return key.substr(0, story.size()) == story; }
+inline bool is_key_of(std::string_view key, std::string_view story) { return key.starts_with(story); }
 
 void check_crdt_promises(const evidence& e, const model& m, findings& out);
 

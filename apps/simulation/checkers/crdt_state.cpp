@@ -68,7 +68,7 @@ bool crdt_state::removes(const item& x) const {
   };
   auto is_period = is_expiry(x.first) && !x.first.second.empty();
   return ((is_period ? is_seen_in({"expiry", ""}) : seen.contains(x.second)) || is_seen_in(x.first)) &&
-         cells.count(x) == 0;
+         !cells.contains(x);
 }
 
 std::string crdt_state::text() const {

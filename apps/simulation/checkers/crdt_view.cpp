@@ -25,10 +25,10 @@ crdt_view::crdt_view(const crdt_state& state, std::set<crdt_state::item> expired
     : expired_(std::move(expired)) {
   std::map<std::tuple<timestamp, dot, crdt_slot>, std::optional<crdt_state::cell>> by_age; // Runs have no cell.
   for (const auto& [at, x] : state.cells)
-    if (!is_expiry(at.first) && expired_.count(at) == 0)
+    if (!is_expiry(at.first) && !expired_.contains(at))
       by_age[{x.time, at.second, at.first}] = x;
   for (const auto& [at, x] : state.runs)
-    if (x.is_live() && expired_.count(at) == 0)
+    if (x.is_live() && !expired_.contains(at))
       by_age.try_emplace({x.newest.time, {at.second.replica, x.last}, at.first});
   if (by_age.empty())
     return;
@@ -44,7 +44,7 @@ crdt_view::crdt_view(const crdt_state& state, std::set<crdt_state::item> expired
             (x->value - shown) * x->direction >= 0)
           shown = x->value;
   for (const auto& [at, x] : state.runs)
-    if (x.is_live() && at.first.first == type_ && expired_.count(at) == 0)
+    if (x.is_live() && at.first.first == type_ && !expired_.contains(at))
       content_.members[at.first] += x.newest.value - x.reset_total;
 }
 

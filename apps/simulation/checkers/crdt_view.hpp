@@ -17,7 +17,7 @@ public:
   const crdt_content& content() const { return content_; }
   /// True if the item has not expired, but newer content of another type hides it.
   bool has_other_type(const crdt_state::item& x) const {
-    return !type_.empty() && x.first.first != type_ && expired_.count(x) == 0;
+    return !type_.empty() && x.first.first != type_ && !expired_.contains(x);
   }
 
 private:

@@ -5,13 +5,13 @@ namespace crema::simulation {
 field_ledger::verdict field_ledger::on_read(const reading& seen) {
   verdict found;
   for (const auto& field : seen.fields) {
-    if (gone_.count(field) > 0)
+    if (gone_.contains(field))
       found.fault = {"expired fields stay expired", field + " was seen gone, and is back", seen.answered};
     else if (const auto& known = live_[field]; known && expired(known->deadline, seen.primary_ms))
       found.fault = {"fields last for their time", field + " is shown after its deadline", seen.answered};
   }
   for (auto next = live_.begin(); next != live_.end();) {
-    if (seen.fields.count(next->first) > 0) {
+    if (seen.fields.contains(next->first)) {
       ++next;
       continue;
     }

@@ -44,7 +44,7 @@ void check_flushes(const std::vector<flush_step>& steps, std::vector<violation>&
     for (auto w = r - std::min(r, recent); w <= r; ++w)
       asked.insert(w);
     for (auto w : asked)
-      if (auto fault = steps[w].writes ? fault_of_read(flushes, steps[w], read, read.seen.count(w) > 0) : "";
+      if (auto fault = steps[w].writes ? fault_of_read(flushes, steps[w], read, read.seen.contains(w)) : "";
           !fault.empty())
         return out.push_back({"a flush is atomic", fmt::format("step {} {} {}", r, fault, w), *read.answered});
   }

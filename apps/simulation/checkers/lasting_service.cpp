@@ -50,7 +50,7 @@ private:
   bool is_strong() const { return partition_.has_primary; }
   bool is_able(size_t n) const { return s_.nodes[n].is_able; }
   bool has_room(size_t n) const { return s_.nodes[n].has_room; }
-  bool is_harmed(size_t n) const { return partition_.harmed.count(n) > 0; }
+  bool is_harmed(size_t n) const { return partition_.harmed.contains(n); }
   size_t absent() const {
     return count_of(set_.nodes, [this](size_t n) { return !is_able(n); });
   }
@@ -62,7 +62,7 @@ private:
     if (!is_strong())
       return absent() == 0 || sound + set_.w > set_.nodes.size();
     return sound == set_.nodes.size() ||
-           count_of(set_.nodes, [&](size_t n) { return is_sound(n) && partition_.behind.count(n) == 0; }) > 0;
+           count_of(set_.nodes, [&](size_t n) { return is_sound(n) && !partition_.behind.contains(n); }) > 0;
   }
 
   /// An absent owner may still serve clients, and their quorums must meet the owners that move on without it.
@@ -118,7 +118,7 @@ bool has_nodes_for_job(const situation& s) {
       return true;
     for (auto& set : partition.sets) {
       auto is_removed = [&s](size_t n) { return s.nodes[n].is == standing::removed; };
-      erase_if(set.nodes, is_removed);
+      std::erase_if(set.nodes, is_removed);
       if (count_of(set.nodes, [&](size_t n) { return !is_ready(s.nodes[n]); }) > 0)
         return false;
     }

@@ -64,7 +64,7 @@ public:
       return;
     if (lww_) {
       add_second_rounds(requests);
-      erase_if(alone, [&](size_t n) { return requests.match(n); });
+      std::erase_if(alone, [&](size_t n) { return requests.match(n); });
     }
     for (auto n : alone)
       report(n, requests.edges(n));

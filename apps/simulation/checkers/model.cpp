@@ -108,7 +108,7 @@ void model::decode(const evidence& e, findings& out) {
     w.vnode = vnode;
     w.dot_source = named.dot_source;
     w.at = named.at;
-    w.closed = e.closed.count(dotted) > 0;
+    w.closed = e.closed.contains(dotted);
     auto lww = e.bucket(vnode.bucket).conflict == conflict_rule::lww;
     auto object = lww ? protocol::decode_lww(named.delta) : std::nullopt;
     auto set = lww ? std::nullopt : protocol::decode_siblings(named.delta);

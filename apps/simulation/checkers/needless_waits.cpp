@@ -45,7 +45,7 @@ void check_refusal(world& w, const able_owners& able, const operation& read, con
   if (reply.status != errc::unseen || able.starts_and_deaths != w.starts_and_deaths())
     return;
   for (auto node : able.nodes)
-    if (reply.error.find(w.cluster().nodes[node].name + " lacks it") != std::string::npos)
+    if (reply.error.contains(w.cluster().nodes[node].name + " lacks it"))
       w.report({"no causal read is refused without need",
                 fmt::format("{}: {}; {} had a version that replaces all that was seen", describe(read, w.cluster()),
                             reply.error, w.cluster().nodes[node].name),

@@ -185,7 +185,7 @@ private:
 
   void check_makers(const std::string& key, const key_history& history) {
     for (const auto& [element, change] : history.elements)
-      if (history.made_by.count(change) == 0)
+      if (!history.made_by.contains(change))
         out_.push_back({checker, fmt::format("{} has {}, which nobody appended", key, element), {}});
     uint64_t unknown = 0;
     for (const auto& x : steps_)

@@ -10,7 +10,7 @@ namespace {
 bool blame_crashed_pop(std::vector<std::set<std::string>>& pops, const std::string& key) {
   auto best = pops.end();
   for (auto x = pops.begin(); x != pops.end(); ++x)
-    if (x->count(key) > 0 && (best == pops.end() || x->size() < best->size()))
+    if (x->contains(key) && (best == pops.end() || x->size() < best->size()))
       best = x;
   if (best == pops.end())
     return false;

@@ -92,7 +92,7 @@ public:
   }
 
 private:
-  bool is_final(const std::string& key) const { return final_values_.count(key) > 0; }
+  bool is_final(const std::string& key) const { return final_values_.contains(key); }
   std::string name_of(size_t number) const { return fmt::format("request {} ({})", number, requests_[number].text); }
 
   void report(const char* rule, size_t number, const std::string& what) {
@@ -130,7 +130,7 @@ private:
   void check_atomic(size_t number) {
     const auto& written = written_[number];
     for (const auto& key : requests_[number].appends) {
-      if (!is_final(key) || written.count(key) > 0)
+      if (!is_final(key) || written.contains(key))
         continue;
       if (!written.empty())
         report("transactions are atomic", number, fmt::format("is in {}, and not in {}", *written.begin(), key));

@@ -48,7 +48,7 @@ size_t most_rejoins(const world& w, size_t node, sim_time from) {
   size_t most = 0;
   for (const auto& known : w.rings())
     for (const auto& [vnode, roles] : known.ring->roles)
-      if (roles.in_sync.count(id) == 0)
+      if (!roles.in_sync.contains(id))
         out.insert(vnode);
       else if (out.erase(vnode) > 0 && known.since >= from)
         most = std::max(most, ++rejoins[vnode]);

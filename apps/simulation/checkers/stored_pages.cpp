@@ -72,7 +72,7 @@ std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnod
     return violation{rule, fmt::format("{}, {} partition {}: {}", name, bucket, vnode.partition, what), w.now()};
   };
   auto roles = ring.roles.find(vnode);
-  if (roles == ring.roles.end() || roles->second.in_sync.count(ring.find(name)->id) == 0) {
+  if (roles == ring.roles.end() || !roles->second.in_sync.contains(ring.find(name)->id)) {
     if (auto left = pages_in(*w.store(node), vnode).size(); left > 0)
       return broken("nothing left over", fmt::format("{} pages, although the node is not in sync", left));
     return std::nullopt;
@@ -143,7 +143,7 @@ placed_records records_of_replica(const storage::store& store, vnode_id vnode) {
 }
 
 bool has_garbage_pages(const placed_records& records, vnode_id vnode) {
-  return records.count({storage::place_of_pages(vnode), protocol::strong::garbage_list_name}) > 0;
+  return records.contains({storage::place_of_pages(vnode), protocol::strong::garbage_list_name});
 }
 
 std::optional<violation> find_page_fault(const world& w) {

@@ -95,7 +95,7 @@ void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std
     auto has_crashed =
         any_of(faults.losses, [&](const auto& x) { return x.node == n && x.at + std::chrono::seconds{30} > w.now(); });
     auto stored = stored_string(*w.store(n), vnode, key) + (now != vnode ? stored_string(*w.store(n), now, key) : "");
-    copies += has_crashed || stored.find(element + ",") != std::string::npos ? 1 : 0;
+    copies += has_crashed || stored.contains(element + ",") ? 1 : 0;
   }
   if (copies < wanted)
     w.report({"min_in_sync holds",
@@ -126,7 +126,7 @@ std::optional<sim_time> may_forget_from(const world& w, const fault_log& faults,
     for (auto x = faults.losses.begin(); x != loss + 1; ++x)
       if (x->at + doubted_for > loss->at)
         crashed.insert(x->node);
-    auto has_crashed = [&](node_id id) { return crashed.count(w.index_of(id)) > 0; };
+    auto has_crashed = [&](node_id id) { return crashed.contains(w.index_of(id)); };
     const auto& rings = w.rings();
     for (auto known = rings.begin(); known != rings.end(); ++known) {
       if (known + 1 != rings.end() && (known + 1)->since < loss->tail_from)

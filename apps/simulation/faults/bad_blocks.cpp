@@ -93,7 +93,7 @@ private:
     return any_of(owners, [&](node_id id) {
       auto other = w_.index_of(id);
       if (other == node_ || !how_.is_safe(other) || !w_.is_named(other) ||
-          (bucket.has_primaries() && (roles == ring.roles.end() || roles->second.in_sync.count(id) == 0)))
+          (bucket.has_primaries() && (roles == ring.roles.end() || !roles->second.in_sync.contains(id))))
         return false;
       const auto& [records, clocks] = disk_of(other);
       auto record = records.find(x.id);

@@ -246,8 +246,8 @@ situation::job_kind scene::job() const {
   const auto& ring = w.newest_ring();
   auto kind = situation::job_kind::none;
   for (const auto& words : ring.job ? ring.job->changes : std::vector<std::string>{})
-    if (ordered_.count(words) > 0) {
-      if (!protocol::is_served(ring) || words.rfind("join ", 0) != 0)
+    if (ordered_.contains(words)) {
+      if (!protocol::is_served(ring) || !words.starts_with("join "))
         return situation::job_kind::of_operator;
       kind = situation::job_kind::admission;
     }
@@ -289,7 +289,7 @@ std::string scene::order(protocol::topology_change change) {
     return "nobody takes the order to " + words;
   open_orders_ = std::make_shared<size_t>(1);
   auto commit = [this, node = *at, open = open_orders_](const std::string& plan) {
-    if (plan.find("\"error\"") != std::string::npos)
+    if (plan.contains("\"error\""))
       --*open;
     else
       w.order(node, {topology_order::kind::commit, {}, {}}, [open](const std::string& /*json*/) { --*open; });

@@ -117,8 +117,8 @@ private:
     auto primary = s_.w.index_of(roles.primary), backup = s_.w.index_of(*roles.in_sync.begin());
     milliseconds away{s_.random.between(15'000, 26'000)};
     s_.stay_away(backup, away, false);
-    s_.after(away, [=] { set_delay(backup, primary, milliseconds{s_.random.between(300, 900)}); });
-    s_.after(away + seconds{30}, [=] { set_delay(backup, primary, {}); });
+    s_.after(away, [=, this] { set_delay(backup, primary, milliseconds{s_.random.between(300, 900)}); });
+    s_.after(away + seconds{30}, [=, this] { set_delay(backup, primary, {}); });
   }
 
   void set_delay(size_t from, size_t to, milliseconds delay) {
@@ -138,7 +138,7 @@ private:
     if (s_.over || s_.w.now() > until || !s_.w.running(n) || !s_.machine_may_crash(n))
       return;
     if (s_.w.unsynced_batches(n) < 4)
-      return s_.after(milliseconds{20}, [=] { reboot_when_unsynced(n, until); });
+      return s_.after(milliseconds{20}, [=, this] { reboot_when_unsynced(n, until); });
     s_.crash_machine(n);
     s_.after(milliseconds{s_.random.between(10, 500)}, [this, n] {
       if (!s_.over && n != s_.dead && s_.w.member(n))
@@ -158,10 +158,10 @@ private:
     milliseconds window{s_.random.between(500, 2000)};
     for (size_t lane : {0, 1})
       s_.w.stall_lane(primary, successor, lane, window, true);
-    s_.after_unless_over(window, [=] {
+    s_.after_unless_over(window, [=, this] {
       s_.stay_away(primary, seconds{s_.random.between(3, 15)}, false);
       set_delay(successor, other, milliseconds{s_.random.between(300, 800)});
-      s_.after(seconds{8}, [=] { set_delay(successor, other, {}); });
+      s_.after(seconds{8}, [=, this] { set_delay(successor, other, {}); });
     });
   }
 

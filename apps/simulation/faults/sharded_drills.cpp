@@ -96,8 +96,7 @@ private:
     append(c_.primary, "W"); // The stop waits for this request, so the follower's reply reaches its client.
     w_.stop(c_.primary, sim_time{});
     await(leader);
-    if (await(follower)->text.find("nothing was done") != std::string::npos &&
-        ask(a_.primary, {"GET", a_.key})->text.find('Z') != std::string::npos)
+    if (await(follower)->text.contains("nothing was done") && ask(a_.primary, {"GET", a_.key})->text.contains('Z'))
       report("transactions are atomic", "a transaction has taken effect, and was told: " + follower->text);
   }
 

@@ -36,11 +36,11 @@ public:
     auto node = source != ring.roles.end() && s_.random.one_in(2) ? s_.w.index_of(source->second.primary) : s_.any();
     std::chrono::milliseconds time{s_.random.between(1, 4000)};
     auto dice = s_.random.below(4);
-    if (dice == 0 && kinds_.count(fault_kind::crash) > 0 && s_.down() == 0)
+    if (dice == 0 && kinds_.contains(fault_kind::crash) && s_.down() == 0)
       s_.stay_away(node, time, s_.random.one_in(4));
-    else if (dice == 1 && kinds_.count(fault_kind::pause) > 0 && s_.w.running(node))
+    else if (dice == 1 && kinds_.contains(fault_kind::pause) && s_.w.running(node))
       s_.pause(node, time);
-    else if (dice > 1 && kinds_.count(fault_kind::holdup) > 0)
+    else if (dice > 1 && kinds_.contains(fault_kind::holdup))
       s_.w.hold_ring(node, time);
   }
 
@@ -94,7 +94,7 @@ private:
   void drive() {
     const auto& job = s_.w.newest_ring().sharding;
     auto at = s_.any_member();
-    if (job && job->has_failed && !s_.log.has_short_scans && job->note.find("no room") == std::string::npos)
+    if (job && job->has_failed && !s_.log.has_short_scans && !job->note.contains("no room"))
       s_.w.report({"the copy is complete", job->note, s_.w.now()});
     else if (job && job->paused)
       order(order_kind::resume);

@@ -61,12 +61,12 @@ private:
   }
 
   void read(const std::string& name) {
-    run_request(
-        w_, late_, split_bucket, name, {{{"GET", name}}, false, {}},
-        [&w = w_, name, is_rewritten = !rewritten_.empty()](const result<commands::reply>& told) {
-          if (is_rewritten && told && told->text == "old")
-            w.report({"reads see acknowledged writes", name + " has its value from before the switch", w.now()});
-        });
+    run_request(w_, late_, split_bucket, name, {{{"GET", name}}, false, {}},
+                [&w = w_, name, is_rewritten = !rewritten_.empty()](const result<commands::reply>& told) {
+                  if (is_rewritten && told && told->text == "old")
+                    w.report(
+                        {"reads see acknowledged writes", name + " has its value from before the switch", w.now()});
+                });
   }
 
   bool pass(sim_time time) { return w_.run_until(w_.now() + time); }

@@ -136,7 +136,7 @@ private:
     s_.after_unless_over(milliseconds{s_.random.one_in(2) ? 0 : s_.random.between(0, 3000)}, [this, behind, way] {
       for (size_t n = 0; n < s_.w.nodes(); ++n)
         for (auto b : behind) {
-          if (behind.count(n) > 0)
+          if (behind.contains(n))
             continue;
           if (way != 1)
             s_.w.cut(n, b);
@@ -193,22 +193,22 @@ std::optional<size_t> fault_scene::any_member() {
 }
 
 void fault_scene::plan(size_t at, std::vector<protocol::topology_change> changes, const std::function<void()>& done) {
-  w.order(
-      at, {topology_order::kind::plan, changes, {}}, [this, at, changes, done, had = dead](const std::string& told) {
-        auto plan = nlohmann::json::parse(told);
-        if (auto why = plan.value("error", std::string{}); !why.empty()) {
-          w.trace("no plan: " + why);
-          if (dead && dead == had && why.find(phrase::needs_rebalance) != std::string::npos) { // The operator obeys.
-            auto with_rebalance = changes;
-            with_rebalance.emplace_back(protocol::rebalance{});
-            this->plan(at, std::move(with_rebalance), done);
-          }
-          return;
-        }
-        log.plan_named_losses = plan.value("lost", 0) + plan.value("at_risk", 0) > 0;
-        if (dead == had)
-          done();
-      });
+  w.order(at, {topology_order::kind::plan, changes, {}},
+          [this, at, changes, done, had = dead](const std::string& told) {
+            auto plan = nlohmann::json::parse(told);
+            if (auto why = plan.value("error", std::string{}); !why.empty()) {
+              w.trace("no plan: " + why);
+              if (dead && dead == had && why.contains(phrase::needs_rebalance)) { // The operator obeys.
+                auto with_rebalance = changes;
+                with_rebalance.emplace_back(protocol::rebalance{});
+                this->plan(at, std::move(with_rebalance), done);
+              }
+              return;
+            }
+            log.plan_named_losses = plan.value("lost", 0) + plan.value("at_risk", 0) > 0;
+            if (dead == had)
+              done();
+          });
 }
 
 std::optional<protocol::topology_change> fault_scene::random_change() {

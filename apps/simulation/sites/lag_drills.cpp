@@ -39,9 +39,8 @@ void change_ahead_of(world& w, site_clients& clients, const std::vector<size_t>&
   lag_until(w, behind, until);
   clients.write_probes(members_except(w, behind));
   w.run_until(w.now() + seconds{1});
-  w.order(0, {topology_order::kind::plan, {std::move(change)}, {}}, [&w](const std::string&) {
-    w.order(0, {topology_order::kind::commit, {}, {}}, [](const std::string&) {});
-  });
+  w.order(0, {topology_order::kind::plan, {std::move(change)}, {}},
+          [&w](const std::string&) { w.order(0, {topology_order::kind::commit, {}, {}}, [](const std::string&) {}); });
   w.run_until(until - seconds{1});
   clients.read_probes(behind);
   w.run_until(until);

@@ -128,7 +128,7 @@ private:
       // Either set of owners of a moving strong partition may have been its only one in sync.
       for (const auto& set : partition.sets)
         if (has_lost && partition.has_primary &&
-            all_of(set.nodes, [&](size_t n) { return partition.harmed.count(n) > 0; }))
+            all_of(set.nodes, [&](size_t n) { return partition.harmed.contains(n); }))
           for (size_t n = 0; n < w_.nodes(); ++n)
             partition.harmed.insert(n);
       if (has_lost)
@@ -179,7 +179,7 @@ private:
           x.behind.insert(n);
       // A primary can go on alone while a backup restarts, and fail before that backup has caught up.
       const auto& owners = x.sets.front().nodes;
-      if (any_of(owners, [this](size_t n) { return just_away_.count(n) > 0 && !now_.nodes[n].is_able; }))
+      if (any_of(owners, [this](size_t n) { return just_away_.contains(n) && !now_.nodes[n].is_able; }))
         x.behind.insert(just_away_.begin(), just_away_.end());
     }
   }

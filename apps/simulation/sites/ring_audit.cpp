@@ -15,7 +15,7 @@ using zone_counts = std::map<std::string, size_t>;
 
 std::vector<node_id> row_in(const protocol::ring_table& table, const protocol::kept_rows& kept, vnode_id vnode,
                             size_t n) {
-  auto row = kept.count(vnode) > 0 ? kept.at(vnode) : table[vnode.partition];
+  auto row = kept.contains(vnode) ? kept.at(vnode) : table[vnode.partition];
   row.resize(std::min(row.size(), n));
   return row;
 }
@@ -71,7 +71,7 @@ std::set<node_id> in_site_outage(const protocol::ring& ring, const std::set<node
   }
   std::set<node_id> nodes;
   for (const auto& m : ring.members)
-    if (absent.count(m.id) > 0 && all.size() > 1 && all[m.zone] > 1 && 2 * lost[m.zone] > all[m.zone])
+    if (absent.contains(m.id) && all.size() > 1 && all[m.zone] > 1 && 2 * lost[m.zone] > all[m.zone])
       nodes.insert(m.id);
   return nodes;
 }
@@ -79,8 +79,8 @@ std::set<node_id> in_site_outage(const protocol::ring& ring, const std::set<node
 /// True if the row has enough owners up to move, and a member that is up could take the place of an absent one.
 bool can_regain_copy(const protocol::ring& ring, const protocol::bucket& b, const std::vector<node_id>& row,
                      const std::set<node_id>& absent, const std::set<node_id>& excused) {
-  auto is_live = [&absent](node_id x) { return absent.count(x) == 0; };
-  auto is_excused = [&excused](node_id x) { return excused.count(x) > 0; };
+  auto is_live = [&absent](node_id x) { return !absent.contains(x); };
+  auto is_excused = [&excused](node_id x) { return excused.contains(x); };
   if (static_cast<size_t>(count_if(row, is_live)) < owners_to_move(b) || any_of(row, is_excused))
     return false;
   return any_of(row, [&](node_id owner) {
@@ -100,7 +100,7 @@ std::string fault_of_table(const protocol::ring& ring) {
   for_each_vnode(ring, [&](const protocol::bucket& b, vnode_id vnode) {
     auto numbers = ring.joint() ? b.beside() : b.present();
     auto row = row_in(ring.joint() ? ring.next : ring.owners, kept, vnode, numbers.n);
-    if (auto fault = fault_of_row(ring, row, numbers, kept.count(vnode) > 0); first.empty() && !fault.empty())
+    if (auto fault = fault_of_row(ring, row, numbers, kept.contains(vnode)); first.empty() && !fault.empty())
       first = fmt::format("epoch {}: partition {} of {} {}", ring.epoch, vnode.partition, b.name, fault);
   });
   return first;
@@ -110,7 +110,7 @@ bool may_block_vacating(const protocol::ring& ring, const std::set<node_id>& abs
   if (ring.members.size() < absent.size() + 3 || 2 * absent.size() >= ring.members.size())
     return true;
   auto excused = in_site_outage(ring, absent);
-  auto is_live = [&absent](node_id x) { return absent.count(x) == 0; };
+  auto is_live = [&absent](node_id x) { return !absent.contains(x); };
   auto owes_copy = false, cannot_settle = false;
   for_each_vnode(ring, [&](const protocol::bucket& b, vnode_id vnode) {
     owes_copy = owes_copy || can_regain_copy(ring, b, row_in(ring.owners, ring.kept, vnode, b.n), absent, excused);

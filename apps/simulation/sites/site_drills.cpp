@@ -105,7 +105,7 @@ private:
   /// The remaining members read what the absent ones wrote last. Then a session writes at the new owners, forgets those
   /// writes, and visits the absent members, which may still take themselves for owners.
   void cross_the_cut() {
-    auto away = w_.nodes_where([this](size_t n) { return w_.member(n) && absent_.count(member_at(w_, n)->id) > 0; });
+    auto away = w_.nodes_where([this](size_t n) { return w_.member(n) && absent_.contains(member_at(w_, n)->id); });
     auto remaining = members_except(w_, away);
     clients_.read_probes(remaining);
     clients_.write_probes(remaining);

@@ -123,8 +123,7 @@ void collection_clients::check(const fault_log& faults, std::vector<violation>& 
         x.replies.clear();
       }
   }
-  check_collections(
-      steps, [this](size_t n) { return name_of_node(n); }, out);
+  check_collections(steps, [this](size_t n) { return name_of_node(n); }, out);
 }
 
 } // namespace crema::simulation

@@ -107,7 +107,7 @@ void crdt_clients::send(client_connection& client, const target& at, uint64_t co
 client_request crdt_clients::random_read(const target& at) {
   client_request r;
   auto member = argument_for("M");
-  auto has = [&at](std::string_view command) { return crdt_mixes[at.mix].find(command) != std::string_view::npos; };
+  auto has = [&at](std::string_view command) { return crdt_mixes[at.mix].contains(command); };
   auto query = !has("zadd") ? "smembers" : random_.one_in(2) ? "zrange 0 1" : "zrank " + member;
   if ((has("zadd") || has("sadd")) && random_.one_in(2))
     r.value = protocol::convergent::selection{{}, false, false, false, crdt_program(at.key, query)}.encode();

@@ -131,7 +131,7 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
 }
 
 bool feed_consumers::may_be_too_old(const consumer& c, const protocol::bucket& bucket, const std::string& why) const {
-  auto is = [&why](protocol::feed_loss x) { return why.find(in_words(x)) != std::string::npos; };
+  auto is = [&why](protocol::feed_loss x) { return why.contains(in_words(x)); };
   if (is(protocol::feed_loss::sharded))
     return bucket.predecessor.has_value();
   auto has_lost_data = !faults_.losses.empty() || faults_.has_damaged_blocks;

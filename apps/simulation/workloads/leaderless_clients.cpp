@@ -120,16 +120,14 @@ void leaderless_clients::read_everything() {
       r.key = where.key;
       r.read.level = level;
       c.connection.use(c.connection.some_node());
-      send(
-          c, std::move(r), [](const client_reply*) {}, true);
+      send(c, std::move(r), [](const client_reply*) {}, true);
     }
     auto has_ranges = [this](size_t n) { return w.message_version(n) >= first_with_ranges; };
     if (where.key == series_prefix && all_of(w.members(), has_ranges)) {
       auto r = range_request(c, where.bucket);
       r.read = {quorum_level::kind::all};
       r.read_owners = {};
-      read_pages(
-          c, r, [](const client_reply*) {}, true);
+      read_pages(c, r, [](const client_reply*) {}, true);
     }
   }
 }
@@ -147,8 +145,7 @@ void leaderless_clients::write_through(const std::vector<size_t>& nodes, const s
       if (r.read_first)
         r.read = r.read_owners = {};
       c.connection.use(node);
-      send(
-          c, std::move(r), [](const client_reply*) {}, true);
+      send(c, std::move(r), [](const client_reply*) {}, true);
     }
   }
 }

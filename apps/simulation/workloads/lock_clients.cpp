@@ -73,7 +73,7 @@ void lock_clients::list(client& c) {
 }
 
 void lock_clients::saw(client& c, const std::string& value) {
-  if (c.gone.count(value) > 0)
+  if (c.gone.contains(value))
     w_.report({"expired keys stay expired", fmt::format("{} was seen gone, and is back", value), w_.now()});
   if (c.held.empty() || value == c.held)
     return;

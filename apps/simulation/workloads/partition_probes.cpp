@@ -56,7 +56,7 @@ std::vector<std::set<std::string>> partition_probes::keys_on(size_t node) const 
 
 void partition_probes::keep_only(size_t partition, const std::set<std::string>& keys) {
   auto& all = acknowledged_[partition];
-  erase_if(all, [&keys](const auto& key) { return keys.count(key) == 0; });
+  std::erase_if(all, [&keys](const auto& key) { return !keys.contains(key); });
 }
 
 /// The value of each key is the key itself.

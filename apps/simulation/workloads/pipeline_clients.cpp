@@ -125,7 +125,7 @@ private:
     x.is_in_flight = false;
     if (std::exchange(x.is_answered, true))
       w_.report({"one reply per request", noted.text, w_.now()});
-    noted.refused = !told && told.error().text.find("nothing was done") != std::string::npos;
+    noted.refused = !told && told.error().text.contains("nothing was done");
     auto decoded = told ? protocol::strong::decode_reply(*told).value() : commands::reply::error(told.error().text);
     w_.trace(fmt::format("pipelined request {} ({}) ends: {}", sequence, noted.text, decoded.text));
     auto is_error = [](const commands::reply& one) { return one.what == commands::reply::kind::error; };

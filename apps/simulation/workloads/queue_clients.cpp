@@ -19,7 +19,7 @@ constexpr std::string_view element_prefix = "job-";
 
 std::vector<std::string> elements_in(const commands::reply& x) {
   std::vector<std::string> found;
-  if (x.text.rfind(element_prefix, 0) == 0)
+  if (x.text.starts_with(element_prefix))
     found.push_back(x.text);
   for (const auto& item : x.items)
     for (auto& element : elements_in(item))
@@ -56,7 +56,7 @@ void queue_clients::stop() {
 void queue_clients::keep_one_blocked(group& g, uint64_t client) {
   if (stopped_)
     return;
-  if (blocked_.count(client) == 0)
+  if (!blocked_.contains(client))
     client = block_for_ever(g, any_running_node(w_, random_));
   w_.after(std::chrono::seconds{2}, [this, &g, client] { keep_one_blocked(g, client); });
 }
@@ -93,7 +93,7 @@ void queue_clients::push(group& g, const std::string& key, uint64_t count, size_
   run_transaction(w_, node, g.bucket, key, std::move(all), [this, &g, key, pushed](const auto& replies) {
     for (const auto& name : pushed) {
       g.ledger.elements[name].acknowledged = replies.has_value();
-      g.ledger.elements[name].refused = !replies && replies.error().text.find("nothing was done") != std::string::npos;
+      g.ledger.elements[name].refused = !replies && replies.error().text.contains("nothing was done");
     }
     w_.trace(fmt::format("a producer pushed {} to {}: {}", fmt::join(pushed, " "), key,
                          replies ? flat_text(replies->back()) : replies.error().text));
@@ -155,7 +155,7 @@ uint64_t queue_clients::block_for_ever(group& g, size_t node) {
 
 /// @param is_noticed false: for a while the poller finds out only if it asks, as it does before it claims an offer.
 void queue_clients::leave(uint64_t client, bool is_noticed) {
-  if (blocked_.count(client) == 0)
+  if (!blocked_.contains(client))
     return;
   auto& x = consumers_.at(client);
   x.left = true;

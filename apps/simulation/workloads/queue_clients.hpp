@@ -46,7 +46,7 @@ private:
     bool left = false;
     vnode_id where{};
 
-    bool pops() const { return command.front().find("POP") != std::string::npos; }
+    bool pops() const { return command.front().contains("POP"); }
     bool blocks() const { return command.front() != "LPOP"; }
   };
 
@@ -66,7 +66,7 @@ private:
   std::string describe_consumer(uint64_t client, const consumer& x) const;
   bool advance(sim_time by) { return w_.run_until(w_.now() + by); }
 
-  bool has_left(uint64_t client) override { return consumers_.count(client) == 0 || consumers_.at(client).left; }
+  bool has_left(uint64_t client) override { return !consumers_.contains(client) || consumers_.at(client).left; }
   void begins_pop(uint64_t client) override;
   void attempted(uint64_t client, const commands::reply* told) override;
   void has_put_back(const simulated_poller& by, const commands::arguments& command) override;

@@ -24,7 +24,7 @@ result<commands::reply> outcome_of_run(const client_reply& told) {
 bool was_always_refused(const explanation& x) {
   auto is_refusal = [](const explanation::fields& exchange) {
     auto why = std::find_if(exchange.begin(), exchange.end(), [](const auto& field) { return field.first == "why"; });
-    return why != exchange.end() && why->second.find("has run") == std::string::npos;
+    return why != exchange.end() && !why->second.contains("has run");
   };
   return all_of(x.exchanges, is_refusal);
 }

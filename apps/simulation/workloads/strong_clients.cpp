@@ -226,11 +226,11 @@ struct strong_clients::impl {
     case 5:
       return send(c, c.random.one_in(3) ? several(c, at, false) : ranging(c, at), go_on);
     case 6:
-      return send(c, reading(at, which), [=, &c](const ordered_step& x, const strong::reply* reply) {
+      return send(c, reading(at, which), [=, this, &c](const ordered_step& x, const strong::reply* reply) {
         reply != nullptr ? send(c, comparing(c, at, which, *x.keys.front().list), go_on) : loop(c);
       });
     case 7:
-      return send(c, watching(at, which), [=, &c](const ordered_step& x, const strong::reply* reply) {
+      return send(c, watching(at, which), [=, this, &c](const ordered_step& x, const strong::reply* reply) {
         if (reply == nullptr)
           return loop(c);
         send(c, setting(c, at, which, *x.keys.front().list, reply->items.front().items.front().text), go_on);

@@ -174,7 +174,7 @@ void transaction_clients::cut() {
       auto name = group + letter;
       commands::arguments list{snapshot, "list", ids->items.at(partition_of(name)).text, "", "1000"};
       run_request(w_, node, sharded_bucket, name, {{list}, false, {}}, [this](const outcome& told) {
-        if (!told && told.error().text.find("damaged") != std::string::npos)
+        if (!told && told.error().text.contains("damaged"))
           w_.report({"no damage is imagined", told.error().text, w_.now()});
       });
       commands::arguments command{snapshot, "read", ids->items.at(partition_of(name)).text, name};
@@ -255,8 +255,7 @@ void transaction_clients::send(size_t node, std::vector<commands::arguments> all
 void transaction_clients::note_reply(size_t number, const protocol::strong::request& sent, const outcome& told) {
   auto& x = history_.requests[number];
   w_.trace(fmt::format("request {} ({}) ends: {}", number, x.text, told ? flat_text(*told) : told.error().text));
-  x.refused = told ? !sent.watched.empty() && told->items.empty()
-                   : told.error().text.find("nothing was done") != std::string::npos;
+  x.refused = told ? !sent.watched.empty() && told->items.empty() : told.error().text.contains("nothing was done");
   if (!told || x.refused)
     return;
   x.answered = w_.now();

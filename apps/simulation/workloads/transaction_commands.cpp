@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t appended_bytes = 10; // Nine digits and a comma.
 
-bool is_checked_key(const std::string& key) { return checked_letters.find(key.back()) != std::string_view::npos; }
+bool is_checked_key(const std::string& key) { return checked_letters.contains(key.back()); }
 
 bool is_checked_append(const commands::arguments& command) {
   return (command[0] == "APPEND" || command[0] == "RPUSH") && is_checked_key(command[1]);

@@ -150,7 +150,7 @@ void event_loop::kill(size_t node, std::vector<caf::actor> actors) {
     auto owner = owners_.find(id_of(job));
     return owner != owners_.end() && owner->second == node;
   });
-  erase_if(owners_, [&](const auto& i) { return i.second == node; });
+  std::erase_if(owners_, [&](const auto& i) { return i.second == node; });
 }
 
 void event_loop::go_on(size_t node) {

@@ -253,7 +253,7 @@ void world::impl::start(size_t n) {
   o.spawned = [&x](const node_children& children) { x.children = children; };
   o.fatal = [this, n, life = x.life](const std::string& why) {
     note(name(n) + " fails: " + why);
-    if (why.find("died: runtime error") != std::string::npos) // All that CAF says of an exception.
+    if (why.contains("died: runtime error")) // All that CAF says of an exception.
       report({"no exception", name(n) + ": " + why, {}});
     after({}, [this, n, life] { // Not from within one of its own actors.
       if (nodes[n].life == life)
@@ -376,7 +376,7 @@ std::shared_ptr<void> world::hold_for_pops(size_t node) const { return impl_->no
 
 bool world::has_crashed(size_t node, uint64_t life) const {
   const auto& x = impl_->nodes[node];
-  return x.life != life && x.lives_ended_cleanly.count(life) == 0;
+  return x.life != life && !x.lives_ended_cleanly.contains(life);
 }
 
 void world::impl::stop_actors(size_t n) {

@@ -11,7 +11,7 @@ namespace {
 client_findings kill_own_scripts(const long_scripts& scripts, const client_query& query) {
   client_findings found;
   for (const auto& x : scripts.all()) {
-    if (!x->is_busy || query.buckets.count(x->where.bucket) == 0)
+    if (!x->is_busy || !query.buckets.contains(x->where.bucket))
       continue;
     if (x->is_function == (query.what == client_query::action::kill_function)) {
       x->is_killed = true;
@@ -33,7 +33,7 @@ bool client_query::concerns(node_id node) const {
 bool client_query::selects(const client_info& x, uint64_t now_ms) const {
   auto fits = [](const std::optional<std::string>& wanted, const std::string& is) { return !wanted || *wanted == is; };
   auto own_type = x.is_subscriber() ? type::pubsub : type::normal;
-  return x.on_sentinel_port == on_sentinel_port && x.id != spared && (ids.empty() || ids.count(x.id) > 0) &&
+  return x.on_sentinel_port == on_sentinel_port && x.id != spared && (ids.empty() || ids.contains(x.id)) &&
          (of_type == type::any || of_type == own_type) && fits(address, x.address) &&
          fits(local_address, x.local_address) && fits(user, x.user) &&
          now_ms - std::min(now_ms, x.connected_at_ms) >= age_min_ms;

@@ -387,7 +387,7 @@ void peer_exchange::apply(node_id from, std::string_view content) {
     } else if (told.id == findings_item::vitals_id) {
       if (!env_.vitals.board.learn(from, told.found.lines))
         env_.opts().log->error("from the gateway of member {}: its samples are malformed", to_index(from));
-    } else if (findings_.count(told.id) > 0) {
+    } else if (findings_.contains(told.id)) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;
       counts_.erase({from, told.id});

@@ -115,7 +115,7 @@ void vitals_board::trim(const std::set<node_id>& members, uint64_t now_s) {
       samples.pop_front();
     if (samples.empty() || time_of(samples.back()) + uint64_t{4} * period_s < now_s) // It serves nobody any more.
       x->second.details.busiest.clear();
-    x = members.count(x->first) > 0 ? std::next(x) : members_.erase(x);
+    x = members.contains(x->first) ? std::next(x) : members_.erase(x);
   }
 }
 

@@ -106,7 +106,7 @@ void member_index::save_page(const std::string& name, const commands::page_chang
 slot_names member_index::first_members(size_t count, const slot_names& excluded) {
   slot_names found;
   tree_at(0).visit_all([&](std::string_view key, std::string_view /*value*/) {
-    if (auto name = slot_name{kind_, commands::member_of(key)}.encode(); excluded.count(name) == 0)
+    if (auto name = slot_name{kind_, commands::member_of(key)}.encode(); !excluded.contains(name))
       found.insert(std::move(name));
     return found.size() < count;
   });

@@ -29,7 +29,7 @@ struct id_list {
   }
 };
 
-bool is_row_of(std::string_view name, std::string_view prefix) { return name.substr(0, prefix.size()) == prefix; }
+bool is_row_of(std::string_view name, std::string_view prefix) { return name.starts_with(prefix); }
 
 } // namespace
 
@@ -171,7 +171,7 @@ void recover_ids(row_store& store, const std::set<uint64_t>& used) {
       return row.empty();
     });
     ids.last = std::max(ids.last, id);
-    if (id != 0 && used.count(id) == 0)
+    if (id != 0 && !used.contains(id))
       ids.garbage.insert(id);
   }
   ids.save(store);

@@ -73,7 +73,7 @@ void stored_key::save(std::string object, const dot_clock& writes, const dot_clo
       return;
     if (!is_unchanged(before, after))
       changes.emplace_back(before, after);
-    if (is_untidy(after) && (!is_untidy(before) || dequeued_.count(after.name.encode()) > 0))
+    if (is_untidy(after) && (!is_untidy(before) || dequeued_.contains(after.name.encode())))
       queue_untidy(*head_, rows_, after.name);
   });
   if (!is_well_formed)
@@ -117,7 +117,7 @@ std::string stored_key::with_other_slots(const std::string& object) const {
   auto all = whole();
   slot_writer out{slot_reader{object}.head(), all.size() + object.size()};
   auto is_well_formed = visit_pairs(all, object, [&](const encoded_slot& before, const encoded_slot& after) {
-    out.add(!after.name.is_member() || selected_.count(after.name.encode()) > 0 ? after : before);
+    out.add(!after.name.is_member() || selected_.contains(after.name.encode()) ? after : before);
   });
   if (!is_well_formed)
     throw damaged_rows{};

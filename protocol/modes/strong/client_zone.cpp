@@ -53,7 +53,7 @@ void client_zone::on_promotion(const ring& known, vnode_id vnode, node_id former
   const auto& roles = known.roles.at(vnode);
   const auto& here = known.find(roles.primary)->zone;
   auto owners = owners_to_be(known, vnode);
-  auto had_to_go = roles.in_sync.count(former) == 0 || std::count(owners.begin(), owners.end(), former) == 0;
+  auto had_to_go = !roles.in_sync.contains(former) || std::count(owners.begin(), owners.end(), former) == 0;
   if (had_to_go || (!here.empty() && here == known.find_bucket(vnode.bucket)->primary_zone))
     return;
   if (here != known.find(owners.front())->zone)

@@ -22,12 +22,12 @@ public:
         if (auto x = decode_lww(record); x && x->head_type)
           walk_head(x->value, false);
       found.live_pages = seen_.size();
-      if (records_.count(full_page_name(garbage_list_name)) > 0)
+      if (records_.contains(full_page_name(garbage_list_name)))
         walk_head(enter(garbage_list_name), true);
       found.garbage_pages = seen_.size() - found.live_pages;
       seen_.insert(full_page_name(page_filter_name));
       for (const auto& [name, record] : records_)
-        if (is_page_name(name) && seen_.count(name) == 0 && !is_transaction_record(name))
+        if (is_page_name(name) && !seen_.contains(name) && !is_transaction_record(name))
           throw commands::request_aborted{"a page is leaked: no key and no garbage leads to it"};
     } catch (commands::request_aborted& e) {
       found.fault = std::move(e.error);

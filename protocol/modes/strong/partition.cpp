@@ -32,7 +32,7 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
   if (checks_ && place.roles.in_sync != roles().in_sync)
     checks_->interrupt();
   parts_.place = place;
-  auto leads = roles().primary == self && roles().in_sync.count(self) > 0;
+  auto leads = roles().primary == self && roles().in_sync.contains(self);
   if (!leads || !place.sharding)
     copy_source_.reset();
   else if (copy_source_ && copy_source_->target() == place.sharding->target)
@@ -97,7 +97,7 @@ void partition::end_term() {
 
 void partition::step_down() {
   end_term();
-  if (parts_.is_damaged && roles().in_sync.count(parts_.self) == 0) {
+  if (parts_.is_damaged && !roles().in_sync.contains(parts_.self)) {
     parts_.copy.give_up();
     parts_.is_damaged = false;
   }
@@ -352,7 +352,7 @@ std::optional<partition_roles> partition::pass_on(lease_instant now) const {
   if (roles().unsure())
     return std::nullopt;
   auto self = parts_.self;
-  auto is_successor = [&](node_id node) { return node != self && parts_.place.holders.count(node) > 0; };
+  auto is_successor = [&](node_id node) { return node != self && parts_.place.holders.contains(node); };
   if (copy().doubted() && std::none_of(roles().in_sync.begin(), roles().in_sync.end(), is_successor)) {
     auto next = roles();
     next.in_sync = {self};

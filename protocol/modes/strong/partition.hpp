@@ -35,7 +35,7 @@ public:
   void on_ring(const partition_place& place, lease_instant now);
   /// True if the primary outlives a ring with these roles. @pre leading()
   bool keeps_primary(const partition_roles& next) const {
-    return next.term == roles().term && next.primary == parts_.self && next.in_sync.count(parts_.self) > 0 &&
+    return next.term == roles().term && next.primary == parts_.self && next.in_sync.contains(parts_.self) &&
            !next.unsure();
   }
   const partition_roles& roles() const { return parts_.place.roles; }

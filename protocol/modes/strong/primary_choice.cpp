@@ -18,7 +18,7 @@ bool primary_choice::is_fit(node_id node) const {
     return true;
   auto pace = leases_.pace_of(node);
   auto may_lag = rank_of_zone(node) == 0 && rank_of_zone(roles_.primary) != 0; // All nodes of a distant zone lag.
-  return roles_.in_sync.count(node) > 0 && !leases_.leaves(node) && pace.peer == peer_pace::quick &&
+  return roles_.in_sync.contains(node) && !leases_.leaves(node) && pace.peer == peer_pace::quick &&
          (!pace.lags || may_lag);
 }
 
@@ -41,7 +41,7 @@ node_id primary_choice::first_fit(node_id wanted, const std::vector<node_id>& ow
       chosen = node;
       rank = its_rank;
     }
-  assert(chosen == roles_.primary || roles_.in_sync.count(chosen) > 0);
+  assert(chosen == roles_.primary || roles_.in_sync.contains(chosen));
   return chosen;
 }
 

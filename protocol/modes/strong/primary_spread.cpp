@@ -14,10 +14,10 @@ std::vector<node_id> primary_candidates(const ring& known, vnode_id vnode) {
   auto nodes = owners_to_be(known, vnode);
   auto prefer = [&nodes](auto is_better) {
     if (any_of(nodes, is_better))
-      erase_if(nodes, std::not_fn(is_better));
+      std::erase_if(nodes, std::not_fn(is_better));
   };
   if (auto roles = known.roles.find(vnode); roles != known.roles.end())
-    prefer([&](node_id x) { return roles->second.in_sync.count(x) > 0; });
+    prefer([&](node_id x) { return roles->second.in_sync.contains(x); });
   prefer([&](node_id x) { return is_in_primary_zone(known, vnode.bucket, x); });
   return nodes;
 }

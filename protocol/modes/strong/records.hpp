@@ -15,7 +15,7 @@ namespace crema::protocol::strong {
 /// It is no valid UTF-8, and too long for a random binary key to begin with it.
 constexpr std::string_view page_prefix = "\xff\xfe\xc0page\xf5";
 
-inline bool is_page_name(std::string_view name) { return name.substr(0, page_prefix.size()) == page_prefix; }
+inline bool is_page_name(std::string_view name) { return name.starts_with(page_prefix); }
 inline std::string full_page_name(std::string_view name) { return std::string{page_prefix}.append(name); }
 /// The order of a full copy and of a scrub: all keys, then all pages.
 inline bool name_precedes(std::string_view a, std::string_view b) {

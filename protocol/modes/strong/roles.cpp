@@ -30,7 +30,7 @@ std::optional<partition_roles> next_roles(const partition_roles& now, node_id se
   auto missing = false;
   auto staying = owners;
   for (auto node : owners) {
-    if (now.in_sync.count(node) > 0)
+    if (now.in_sync.contains(node))
       continue;
     if (facts.whole(node)) {
       next.in_sync.insert(node);
@@ -45,7 +45,7 @@ std::optional<partition_roles> next_roles(const partition_roles& now, node_id se
     return std::nullopt;
   // All new owners are in sync: the others go. A primary that goes as well is dropped by the one that it names.
   next.in_sync = staying;
-  if (owners.count(self) == 0) {
+  if (!owners.contains(self)) {
     next.primary = *staying.begin();
     next.in_sync.insert(self);
   }
@@ -54,7 +54,7 @@ std::optional<partition_roles> next_roles(const partition_roles& now, node_id se
 
 std::optional<partition_roles> roles_without_primary(const partition_roles& now, const std::set<node_id>& agreed) {
   auto able = std::find_if(agreed.begin(), agreed.end(), [&](node_id node) {
-    return node != now.primary && (now.in_sync.count(node) > 0 || planted(bug::outsider_promoted));
+    return node != now.primary && (now.in_sync.contains(node) || planted(bug::outsider_promoted));
   });
   if (able == agreed.end())
     return std::nullopt;

@@ -20,7 +20,7 @@ struct partition_roles {
   std::set<node_id> deposed{};
 
   /// The primary among them: disks were lost, and nobody knows who has what was acknowledged last (log_search.hpp).
-  bool unsure() const { return deposed.count(primary) > 0; }
+  bool unsure() const { return deposed.contains(primary); }
 
   friend bool operator==(const partition_roles& a, const partition_roles& b) {
     return a.since == b.since && a.term == b.term && a.primary == b.primary && a.in_sync == b.in_sync &&

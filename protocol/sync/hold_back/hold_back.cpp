@@ -25,7 +25,7 @@ void hold_back::update_members() {
     return;
   std::set<std::string> heard;
   for (const auto& m : ring_->members)
-    if (m.id == self_ || peers_.count(m.id) > 0) {
+    if (m.id == self_ || peers_.contains(m.id)) {
       own_.up.add(m.id);
       heard.insert(m.zone);
     }
@@ -33,7 +33,7 @@ void hold_back::update_members() {
     if (m.zone == self->zone)
       continue;
     remote_.add(m.id);
-    if (heard.count(m.zone) == 0 || before.count(m.zone) > 0) {
+    if (!heard.contains(m.zone) || before.contains(m.zone)) {
       held_zones_.insert(m.zone);
       own_.held.add(m.id);
     }
@@ -57,7 +57,7 @@ bool hold_back::on_ring(ring_ptr ring) {
   auto before = std::exchange(ring_, std::move(ring));
   if (ring_->has_placement_of(*before))
     return false;
-  erase_if(down_, [&](const auto& x) { return ring_->find(x.first) == nullptr; });
+  std::erase_if(down_, [&](const auto& x) { return ring_->find(x.first) == nullptr; });
   update_members();
   forget_writes(); // Replicas would refuse some of them as stale.
   return true;
@@ -129,7 +129,7 @@ dot_clock hold_back::with_deltas(vnode_id vnode, dot_clock clock) const {
 /// deltas continue the pages without a gap. A slow peer that requests leave out sends no deltas, so its pages suffice.
 void hold_back::compare(const clocks& applied) {
   auto is_level = [&](const auto& peer) {
-    auto sends_deltas = down_.count(peer.first) == 0;
+    auto sends_deltas = !down_.contains(peer.first);
     auto has_all = [&](const auto& x) {
       auto held = with_deltas(x.first, sends_deltas ? dot_clock{} : with_pages(x.first, {}));
       return joined_with_entry(applied, x.first, std::move(held)).covers(x.second);

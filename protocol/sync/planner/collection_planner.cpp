@@ -32,7 +32,7 @@ holder_sets split_holders(const sync_mirror& m, vnode_id vnode) {
   return result;
 }
 
-bool takes_data(const sync_mirror& m, node_id peer) { return m.is_linked(peer) && m.exhausted.count(peer) == 0; }
+bool takes_data(const sync_mirror& m, node_id peer) { return m.is_linked(peer) && !m.exhausted.contains(peer); }
 
 /// True if W current owners take data (counting this node), or a majority if that is more and is asked for; and as many
 /// next owners. Next owners alone are not enough: cancelling the change deletes their copies.

@@ -29,7 +29,7 @@ bool has_met_enough(const sync_mirror& m, const own_vnode& v, std::optional<uint
   auto owners = m.owners_of(v.id);
   auto is_remote = [&m](node_id x) { return m.distances.is_remote(x); };
   if (planted(bug::copy_meets_only_zone))
-    erase_if(owners, is_remote);
+    std::erase_if(owners, is_remote);
   auto met_note = [&](node_id owner) { // Null unless this vnode has all that the owner had when it was asked.
     const auto* note = m.note_of_linked(owner, v.id);
     auto is_met = owner == m.self || (note != nullptr && note->role == vnode_role::owner &&
@@ -119,7 +119,7 @@ std::vector<node_id> opening_planner::plan_unfilled(const sync_mirror& m, const 
     has_damaged |= note->damaged();
     has_partner |= note->complete() && note->bootstrapped_with_you;
   }
-  auto is_unsure_owner = unsure.count(m.self) > 0;
+  auto is_unsure_owner = unsure.contains(m.self);
   if ((has_partner && is_unsure_owner) || (sources.empty() && is_orphaned(*m.ring, v.id))) {
     out.bootstraps.push_back({v.id});
   } else if (!sources.empty()) { // A next owner starts no copy while the change is paused.
@@ -155,7 +155,7 @@ bool opening_planner::meet_owners(const sync_mirror& m, const own_vnode& v) {
 }
 
 void opening_planner::on_ring(const sync_mirror& m, vnode_id vnode, const ring& before) {
-  erase_if(partners_, [&](const auto& x) { return !m.owns(x, vnode); });
+  std::erase_if(partners_, [&](const auto& x) { return !m.owns(x, vnode); });
   // A report from before a change of owners may lack writes that a quorum has acknowledged.
   if (asked_ && m.ring->since_of(vnode.partition) > before.since_of(vnode.partition))
     asked_ = m.asked;

@@ -30,7 +30,7 @@ public:
   /// The peer has restarted or has become complete. If it is unsure again, it lacks the writes since the bootstrap.
   void forget_partner(node_id peer) { partners_.erase(peer); }
 
-  bool has_bootstrapped_with(node_id peer) const { return partners_.count(peer) > 0; }
+  bool has_bootstrapped_with(node_id peer) const { return partners_.contains(peer); }
   /// True if meet_owners() has succeeded for the change of this epoch.
   bool has_met(uint64_t since) const { return meeting_ && meeting_->met && meeting_->since == since; }
   /// True if the vnode cannot open before `peer` has reported again.

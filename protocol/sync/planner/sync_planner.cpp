@@ -184,7 +184,7 @@ void sync_planner::set_peer(node_id peer, vnode_note note) {
 
 void sync_planner::remove_peer(node_id peer, vnode_id vnode) {
   m_.peers[peer].notes.erase(vnode);
-  if (m_.own.count(vnode) > 0)
+  if (m_.own.contains(vnode))
     dirty_.insert(vnode);
 }
 

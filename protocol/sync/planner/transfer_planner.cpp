@@ -40,7 +40,7 @@ transfer_planner::need transfer_planner::plan_whole(const sync_mirror& m, const 
                                                     sync_plan& out) {
   bool all_known = true;
   std::vector<node_id> logs, sources;
-  auto has_log = [this](node_id x) { return behind_.count(x) == 0; };
+  auto has_log = [this](node_id x) { return !behind_.contains(x); };
   for (const auto& [node, p] : m.peers) {
     if (!p.linked || !m.has_news_for(node, v.id, v.clock))
       continue;
@@ -67,7 +67,7 @@ transfer_planner::need transfer_planner::plan_whole(const sync_mirror& m, const 
   if (auto tries = 2 * logs.size();
       failures_ > failures_past_ && (failures_ - failures_past_) % (tries + 1) == tries && !all_of(sources, has_log)) {
     logs.clear();
-    erase_if(sources, has_log);
+    std::erase_if(sources, has_log);
   }
   if (logs.empty() && !sources.empty()) {
     plan_refill(m, v, std::move(sources), out);
@@ -110,7 +110,7 @@ void transfer_planner::plan_refill(const sync_mirror& m, const own_vnode& v, std
                                    sync_plan& out) const {
   auto is_vacated = [&m](node_id x) { return m.ring->is_vacated(x); };
   if (!all_of(sources, is_vacated))
-    erase_if(sources, is_vacated);
+    std::erase_if(sources, is_vacated);
   if (auto ordered = nearest_first(m, v.id, std::move(sources), std::nullopt); !ordered.empty())
     out.refills.push_back({v.id, ordered.front(), is_whole(v.state)});
 }

@@ -119,7 +119,7 @@ absence_note absence_survey::note_for(const sync_mirror& mirror, node_id peer) c
   note.has_doubts = !shards_in_doubt_.empty();
   auto finds_it_too = [&](const auto& x) { return !mirror.is_causal(x.first) || mirror.holds(peer, x.first); };
   for (auto* list : {&note.everywhere, &note.present})
-    erase_if(*list, finds_it_too);
+    std::erase_if(*list, finds_it_too);
   return note;
 }
 

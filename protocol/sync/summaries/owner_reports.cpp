@@ -25,7 +25,7 @@ void owner_reports::add(node_id peer, owner_report report) {
 
 void owner_reports::keep_members(const ring& now) {
   for (auto* all : {&reports_, &pinned_})
-    erase_if(*all, [&](const auto& x) { return now.find(x.first) == nullptr; });
+    std::erase_if(*all, [&](const auto& x) { return now.find(x.first) == nullptr; });
 }
 
 timestamp owner_reports::met(const own_copy& copy, node_id owner, bool without_doubts) const {

@@ -34,7 +34,7 @@ void present_writes::set_present(const node_set& present, std::set<bucket_id> bu
 }
 
 bool present_writes::add(vnode_id vnode, const dot_clock& writes, const node_set& lacking, timestamp time) {
-  if (buckets_.count(vnode.bucket) == 0 || lacking.intersects(present_))
+  if (!buckets_.contains(vnode.bucket) || lacking.intersects(present_))
     return false;
   if (auto& known = writes_[vnode]; !known.covers(writes)) {
     known.join(writes);

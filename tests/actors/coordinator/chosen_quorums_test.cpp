@@ -38,7 +38,7 @@ protected:
         continue;
       }
       auto what = port.sent[i].second.what;
-      if (live.count(to_index(port.sent[i].first)) > 0)
+      if (live.contains(to_index(port.sent[i].first)))
         answer(i, what == asked::put      ? told::given
                   : what == asked::apply  ? told::written
                   : what == asked::digest ? told::digest

@@ -46,9 +46,9 @@ protected:
     for (size_t i = 0; i < port.sent.size(); ++i) {
       auto to = to_index(port.sent[i].first);
       auto what = port.sent[i].second.what;
-      if (live.count(to) == 0 || !answered.insert(i).second)
+      if (!live.contains(to) || !answered.insert(i).second)
         continue;
-      if (behind.count(to) > 0)
+      if (behind.contains(to))
         answer(i, told::refused, errc::behind);
       else if (what == replica_op::kind::put || what == replica_op::kind::apply)
         answer(i, what == replica_op::kind::put ? told::given : told::written);

@@ -218,15 +218,9 @@ TEST_F(Handoff, WaitsForAPageUntilSomethingLaterComes) {
   auto serve_shard = [&] {
     for (bool more = true; more;) {
       replica_->receive(
-          [](const clock_request&) {
-            return clock_reply{message_version_newest, protocol::dot_clock{}.encode()};
-          },
-          [&](const page_message&) {
-            return page_applied{message_version_newest, 1, theirs.encode()};
-          },
-          [&](const report_request&) {
-            caf::anon_send(handoff_, shard_report{0, {}, {}, 1});
-          },
+          [](const clock_request&) { return clock_reply{message_version_newest, protocol::dot_clock{}.encode()}; },
+          [&](const page_message&) { return page_applied{message_version_newest, 1, theirs.encode()}; },
+          [&](const report_request&) { caf::anon_send(handoff_, shard_report{0, {}, {}, 1}); },
           [](const caf::message&) {}, caf::after(std::chrono::seconds{0}) >> [&] { more = false; });
       sched().run();
     }
@@ -317,9 +311,7 @@ TEST_F(Handoff, HoldsACopyWhileAPartIsOnItsWay) {
               begun = true;
               return fill_begun{copy_progress{node_id{1}, {}}};
             },
-            [&](const report_request&) {
-              caf::anon_send(handoff_, shard_report{0, {}, {}, 1});
-            },
+            [&](const report_request&) { caf::anon_send(handoff_, shard_report{0, {}, {}, 1}); },
             [](const caf::message&) {}, caf::after(std::chrono::seconds{0}) >> [&] { more = false; });
       sched().run();
       sched().advance_time(std::chrono::seconds{1});

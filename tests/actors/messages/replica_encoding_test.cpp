@@ -50,7 +50,7 @@ answer sample(answer::kind what) {
 }
 
 template <class Item, class Field, class Value = bool>
-Item sample(typename Item::kind what, Field Item::*field, Value value = true) {
+Item sample(typename Item::kind what, Field Item::* field, Value value = true) {
   auto x = sample(what);
   x.*field = value;
   return x;

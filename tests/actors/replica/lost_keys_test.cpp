@@ -77,7 +77,7 @@ protected:
     ASSERT_TRUE(store->write(*batch).ok());
     ASSERT_EQ(storage::note_losses(*store, {lost, {}, {}}).value_or(0), 1U);
   }
-  bool has_reported_doubts() { return c.log.str().find("Acknowledged writes may be lost in") != std::string::npos; }
+  bool has_reported_doubts() { return c.log.str().contains("Acknowledged writes may be lost in"); }
   void start(std::initializer_list<size_t> nodes) {
     for (auto node : nodes) {
       c.start(node);

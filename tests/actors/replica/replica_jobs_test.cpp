@@ -27,8 +27,7 @@ struct ReplicaJobs : testing::Test, replica_jobs::host {
     --slices;
   }
 
-  replica_jobs::job note(
-      char name, const replica_jobs::job& then = [] {}) {
+  replica_jobs::job note(char name, const replica_jobs::job& then = [] {}) {
     return [this, name, then] {
       events += name;
       then();

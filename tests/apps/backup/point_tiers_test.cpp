@@ -28,7 +28,7 @@ TEST(PointTiers, KeepEveryChainWholeAndShortForWeeks) {
     auto plan = plan_thinning(points, ages, number * step_ms);
     for (auto detached : plan.detached)
       find(detached)->base = 0;
-    erase_if(points, [&plan](const auto& x) { return contains(plan.removed, x.number); });
+    std::erase_if(points, [&plan](const auto& x) { return contains(plan.removed, x.number); });
     for (const auto& x : points)
       ASSERT_TRUE(x.base == 0 || find(x.base) != points.end()) << x.number;
     ASSERT_LT(points.size(), 30U + 120 + 48 + 5);

@@ -38,7 +38,7 @@ std::vector<voter> texts::voters_of(const std::string& value) const {
 }
 
 bool texts::valid_successor(const std::string& before, const std::string& after) const {
-  return anything_valid || (after.find('!') == std::string::npos && tag_of(after, 0) == tag_of(before, 1));
+  return anything_valid || (!after.contains('!') && tag_of(after, 0) == tag_of(before, 1));
 }
 
 /// What one call of the machine makes happen, until the node dies in the middle of it.
@@ -202,8 +202,7 @@ void world::restart(size_t at) {
   if (record->number < n.own.used)
     violated("a value was used and forgotten");
   known(record->number, record->value);
-  n.machine.emplace(
-      id(at), n.own.directory, values_seen_, *record, [this] { return random(); }, agreement::options{});
+  n.machine.emplace(id(at), n.own.directory, values_seen_, *record, [this] { return random(); }, agreement::options{});
   n.machine->set_sealed(n.own.sealed || plan_.without == left_out::sealing);
   if (n.asked && below(2) == 0)
     propose(at); // Who asked asks again.
@@ -216,7 +215,7 @@ void world::lose_disk(size_t at) {
   auto knows_more = [](const node& n) { return n.machine && n.machine->number() > 1; };
   if (std::all_of(nodes_.begin(), nodes_.end(), knows_more))
     lost_.clear();
-  if (at < first_voters_ && lost_.count(at) == 0 && lost_.size() + 1 > first_voters_ / 2)
+  if (at < first_voters_ && !lost_.contains(at) && lost_.size() + 1 > first_voters_ / 2)
     return;
   if (at < first_voters_)
     lost_.insert(at);
@@ -366,8 +365,8 @@ std::string world::calm() {
   auto outcome = [&] {
     propose(at);
     auto request = last_tag_;
-    run_until([&] { return outcomes_.count(request) > 0; });
-    return outcomes_.count(request) > 0 ? outcomes_[request].what : result::unknown;
+    run_until([&] { return outcomes_.contains(request); });
+    return outcomes_.contains(request) ? outcomes_[request].what : result::unknown;
   };
   stuck_ = !electable();
   if (stuck_) {
@@ -405,7 +404,7 @@ void world::known(uint64_t number, const std::string& value) {
   if (!fresh)
     return;
   chosen_.insert(value);
-  if (never_.count(value) > 0)
+  if (never_.contains(value))
     violated(value + " was chosen, though it was said not to be");
   auto before = values_.find(number - 1);
   if (before != values_.end() && !truth_.valid_successor(before->second, value))
@@ -425,7 +424,7 @@ void world::ended(size_t at, uint64_t request, const agreement_outcome& outcome)
   if (outcome.what == result::unknown || outcome.what == result::disk_failed)
     return;
   never_.insert(wanted);
-  if (chosen_.count(wanted) > 0)
+  if (chosen_.contains(wanted))
     violated(wanted + " was chosen, and is said not to be");
 }
 

@@ -35,7 +35,7 @@ struct feed_owner final : leaderless_source {
     }
     return {};
   }
-  result<std::string> read(const std::string& key) override { return values.count(key) > 0 ? values[key] : ""; }
+  result<std::string> read(const std::string& key) override { return values.contains(key) ? values[key] : ""; }
   result<change> change_of(std::string key, std::string_view object) const override {
     if (object.empty())
       return change{change::kind::gone, key};

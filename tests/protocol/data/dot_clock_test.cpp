@@ -168,10 +168,10 @@ TEST(DotClockLaws, ContainsExactlyTheDotsOfTheSet) {
       uint64_t base = 0;
       uint64_t highest = 0;
       for (uint64_t counter = 0; counter <= 13; ++counter) {
-        RC_ASSERT(clock.contains({id, counter}) == (dots.count({id, counter}) > 0));
-        if (dots.count({id, counter}) > 0)
+        RC_ASSERT(clock.contains({id, counter}) == (dots.contains({id, counter})));
+        if (dots.contains({id, counter}))
           highest = counter;
-        if (dots.count({id, counter}) > 0 && base + 1 == counter)
+        if (dots.contains({id, counter}) && base + 1 == counter)
           base = counter;
       }
       RC_ASSERT(clock.base(id) == base);
@@ -250,7 +250,7 @@ TEST(DotClockLaws, CoversMeansThatNothingIsMissing) {
     auto b = *rc::gen::oneOf(any_dots(), rc::gen::map(any_dots(), [a](dot_set some) {
                                for (auto it = some.begin();
                                     it != some.end();) // A subset of a, so that the answer is often yes.
-                                 it = a.count(*it) > 0 ? std::next(it) : some.erase(it);
+                                 it = a.contains(*it) ? std::next(it) : some.erase(it);
                                return some;
                              }));
     auto subset = std::includes(a.begin(), a.end(), b.begin(), b.end());

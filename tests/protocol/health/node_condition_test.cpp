@@ -28,7 +28,7 @@ protected:
     facts.up = {a, b, c};
   }
   node_condition now() const { return assess(cluster, facts); }
-  bool cure_mentions(const char* words) const { return now().unserved.at(1).find(words) != std::string::npos; }
+  bool cure_mentions(const char* words) const { return now().unserved.at(1).contains(words); }
 
   ring cluster;
   node_facts facts;

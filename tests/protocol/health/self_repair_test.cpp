@@ -43,7 +43,7 @@ protected:
 
   testing::AssertionResult waits(const char* words) const {
     auto decision = decide_repair(facts);
-    return testing::AssertionResult{decision.what == kind::wait && decision.obstacle.find(words) != std::string::npos}
+    return testing::AssertionResult{decision.what == kind::wait && decision.obstacle.contains(words)}
            << decision.obstacle;
   }
 

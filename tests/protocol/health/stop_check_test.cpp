@@ -12,7 +12,7 @@ constexpr vnode_id eventual_vnode{0, 0}, strong_vnode{1, 0};
 
 struct known_disks : disk_view {
   disk_level level_of(node_id node) const override {
-    return levels.count(node) > 0 ? levels.at(node) : disk_level::ample;
+    return levels.contains(node) ? levels.at(node) : disk_level::ample;
   }
   bool any_is_full() const override { return true; }
   std::map<node_id, disk_level> levels;

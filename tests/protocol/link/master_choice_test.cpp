@@ -21,7 +21,7 @@ struct MasterChoice : testing::Test {
   }
 
   void tell(uint32_t from, uint32_t to) {
-    if (broken.count(std::minmax(from, to)) > 0)
+    if (broken.contains(std::minmax(from, to)))
       nodes[to].lose(node_id{from});
     else if (from != to)
       nodes[to].hear(node_id{from}, nodes[from].note());

@@ -29,22 +29,10 @@ const feature_case feature_cases[] = {
     {"users", 5, 15, [](ring& x) { x.users["app"] = "on"; }},
     {"min_in_sync", 6, 21, [](ring& x) { x.buckets[0].min_in_sync = 3; }},
     {"group", 3, 22, [](ring& x) { x.buckets[0].n = whole_group; }},
-    {"next group", 3, 22,
-     [](ring& x) {
-       x.buckets[0].other = quorums{whole_group, 1, 1};
-     }},
-    {"settings", 7, 23,
-     [](ring& x) {
-       x.settings = x.settings.with({{setting::events, "KEA"}});
-     }},
-    {"stored format", 7, 28,
-     [](ring& x) {
-       x.settings = x.settings.with({{"flushes", "on"}});
-     }},
-    {"shared budget", 7, 29,
-     [](ring& x) {
-       x.settings = x.settings.with({{setting::maxmemory, "1"}});
-     }},
+    {"next group", 3, 22, [](ring& x) { x.buckets[0].other = quorums{whole_group, 1, 1}; }},
+    {"settings", 7, 23, [](ring& x) { x.settings = x.settings.with({{setting::events, "KEA"}}); }},
+    {"stored format", 7, 28, [](ring& x) { x.settings = x.settings.with({{"flushes", "on"}}); }},
+    {"shared budget", 7, 29, [](ring& x) { x.settings = x.settings.with({{setting::maxmemory, "1"}}); }},
     {"maxmemory", 8, 29, [](ring& x) { x.buckets[0].maxmemory = 1; }},
     {"policy", 8, 29, [](ring& x) { x.buckets[0].maxmemory_policy = eviction_policy::allkeys_lru; }},
     {"crdt", 3, 30, [](ring& x) { x.buckets[0].conflict = conflict_rule::crdt; }},

@@ -55,7 +55,7 @@ protected:
 TEST_F(BucketChanges, KeepTheModeThatABucketIsCreatedWith) {
   for (auto mode : bucket_modes) {
     create_bucket change{word_of(mode), {}, conflict_rule::lww, {}, mode};
-    EXPECT_EQ(to_words(change).find(std::string{"("} + word_of(mode)) != std::string::npos, mode != bucket_mode{});
+    EXPECT_EQ(to_words(change).contains(std::string{"("} + word_of(mode)), mode != bucket_mode{});
     go_to(plan(change).after);
     EXPECT_EQ(of(word_of(mode)).mode, mode);
     EXPECT_EQ(mode_named(word_of(mode)), mode);

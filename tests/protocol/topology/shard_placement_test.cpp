@@ -227,7 +227,7 @@ TEST(ShardPlacement, FindsRoomOrNamesTwoStepsThatWork) {
     auto with_space = c;
     auto space = matches(why, R"(made room for (\d+) B on (.*)\))").at(0);
     for (const auto& m : c.now.members)
-      if (space.str(2).find(m.name) != std::string::npos)
+      if (space.str(2).contains(m.name))
         with_space.given.room[m.id] = std::stoull(space[1]) + 1;
     expect_sharding(with_space);
     auto room = std::stoull(matches(why, R"(a further (\d+) B each)").at(0)[1]) + 1;

@@ -33,8 +33,7 @@ void expect_refused(const topology_life& life, const std::vector<topology_change
 }
 
 bool warns(const topology_plan& plan, const std::string& of) {
-  return std::any_of(plan.warnings.begin(), plan.warnings.end(),
-                     [&](const std::string& w) { return w.find(of) != std::string::npos; });
+  return std::any_of(plan.warnings.begin(), plan.warnings.end(), [&](const std::string& w) { return w.contains(of); });
 }
 
 } // namespace

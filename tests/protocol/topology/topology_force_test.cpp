@@ -28,7 +28,7 @@ protected:
   std::string refusal() { return why_refused(plan_force(life.now, lost, given)); }
   static bool warns(const topology_plan& plan, const std::string& of) {
     return std::any_of(plan.warnings.begin(), plan.warnings.end(),
-                       [&](const std::string& w) { return w.find(of) != std::string::npos; });
+                       [&](const std::string& w) { return w.contains(of); });
   }
   void expect_refused(const std::string& why) {
     auto told = refusal();

@@ -57,16 +57,14 @@ TEST(TopologyGrowth, AMemberWithANewOrUnknownDirectoryIsNotCountedOn) {
   auto now = three();
   auto directories = directories_in(now);
   auto waits = [&] {
-    return safety_of(
-               now, [](node_id) { return true; }, directories)
-        .find("waiting for n0 to catch up");
+    return safety_of(now, [](node_id) { return true; }, directories).find("waiting for n0 to catch up");
   };
   ++directories.begin()->second;
   EXPECT_NE(waits(), std::string::npos);
   directories.erase(directories.begin());
   EXPECT_NE(waits(), std::string::npos);
 }
-bool says(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool says(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST(TopologyGrowth, CopiesRiseWithTheMembersUpToThree) {
   auto x = founded();

@@ -42,7 +42,7 @@ struct cluster {
         if (auto i = to_index(m.id); down.count(i) + heard_by_n0_alone.count(i) == 0 && states[i] != fitness::slow)
           heard.insert(m.id);
       for (const auto& m : now.members)
-        if (down.count(to_index(m.id)) == 0) {
+        if (!down.contains(to_index(m.id))) {
           watch.on_heartbeat(m.id, to_id_ranges({heard.begin(), heard.end()}), states[to_index(m.id)], clock);
           facts.plan.state.progress[m.id].epoch = now.epoch;
         }
@@ -87,7 +87,7 @@ struct cluster {
     for (uint32_t p = 0; p < now.partitions(); ++p) {
       auto owners = now.owners_of(static_cast<partition_id>(p), now.buckets[bucket]);
       EXPECT_EQ(owners.size(), now.buckets[bucket].n);
-      auto is_up = [this](node_id x) { return down.count(to_index(x)) == 0; };
+      auto is_up = [this](node_id x) { return !down.contains(to_index(x)); };
       fewest = std::min(fewest, static_cast<size_t>(std::count_if(owners.begin(), owners.end(), is_up)));
     }
     return fewest;

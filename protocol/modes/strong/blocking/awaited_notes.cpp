@@ -15,7 +15,7 @@ uint64_t awaited_notes::open(vnode_id where) {
 void awaited_notes::close(vnode_id where, uint64_t number, lease_instant now) {
   open_.erase(number);
   auto numbers = by_partition_.find(where);
-  assert(numbers != by_partition_.end() && numbers->second.count(number) > 0);
+  assert(numbers != by_partition_.end() && numbers->second.contains(number));
   numbers->second.erase(number);
   if (numbers->second.empty())
     by_partition_.erase(numbers);
@@ -62,7 +62,7 @@ void awaited_notes::lose(node_id peer) {
 
 bool awaited_notes::is_settled(uint64_t client, uint64_t number, lease_instant known_since) const {
   if (awaiting_node(client) == awaiting_node(client_))
-    return client != client_ || open_.count(number) == 0;
+    return client != client_ || !open_.contains(number);
   auto found = peers_.find(awaiting_node(client));
   if (found == peers_.end())
     return false;

@@ -67,7 +67,7 @@ public:
   // The requests of all nodes.
   /// @returns true if the peer has just begun to stop, and should get this node's note at once.
   bool hear(node_id peer, const awaited_note& note, lease_instant now);
-  bool stops(node_id peer) const { return peers_.count(peer) > 0 && peers_.at(peer).note.stops; }
+  bool stops(node_id peer) const { return peers_.contains(peer) && peers_.at(peer).note.stops; }
   /// The peers that stop, until the last leases that they may have granted have ended.
   std::vector<node_id> still_stopping(lease_instant now) const;
   void lose(node_id peer);

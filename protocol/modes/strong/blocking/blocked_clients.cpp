@@ -11,7 +11,7 @@ namespace {
 using wait_kind = wait_order::kind;
 
 result<reply> decoded(const result<std::string>& encoded) {
-  CREMA_CHECK(encoded.map([](const auto& /*bytes*/) {}));
+  CREMA_CHECK(encoded.transform([](const auto& /*bytes*/) {}));
   if (auto x = decode_reply(*encoded))
     return std::move(*x);
   return fail(errc::storage_failure, "the primary's reply cannot be decoded: see its log");
@@ -156,14 +156,13 @@ void blocked_clients::on_reply(uint32_t request, const result<std::string>& enco
     return;
   if (const auto& x = found.mapped(); !x.what) {
     if (auto told = decoded(encoded); has_moved(told) && !planted(bug::put_back_not_moved))
-      put_backs_.move(
-          x.where, [&](const arguments& command) { return out_.place_of(x.where, command.at(1)); }, now);
+      put_backs_.move(x.where, [&](const arguments& command) { return out_.place_of(x.where, command.at(1)); }, now);
     else if (auto why = put_backs_.on_reply(x.where, told, now))
       out_.lost(x.where, *why);
     send_put_backs(now);
   } else if (x.what == wait_kind::poll) {
     on_poll(x.where, decoded(encoded), now);
-  } else if (clients_.count(x.client) > 0 && !(encoded && pass_on(x.client, *encoded))) {
+  } else if (clients_.contains(x.client) && !(encoded && pass_on(x.client, *encoded))) {
     on_attempt(x.client, decoded(encoded), now);
   }
 }
@@ -267,7 +266,7 @@ void blocked_clients::on_poll(vnode_id where, const result<reply>& told, monoton
   } else {
     adopt(where, told->items.front().text);
     for (auto x = told->items.begin() + 1; x != told->items.end(); ++x)
-      if (auto client = static_cast<uint64_t>(x->number); clients_.count(client) > 0)
+      if (auto client = static_cast<uint64_t>(x->number); clients_.contains(client))
         attempt(client);
       else
         cancel(client, where);
@@ -295,7 +294,7 @@ void blocked_clients::on_time(monotonic now) {
   }
   while (!moves_.empty() && moves_.begin()->first <= now)
     if (auto client = moves_.extract(moves_.begin()).mapped();
-        clients_.count(client) > 0 && !clients_.at(client).attempting && clients_.at(client).generations.empty())
+        clients_.contains(client) && !clients_.at(client).attempting && clients_.at(client).generations.empty())
       move(client, now);
 }
 

@@ -71,10 +71,10 @@ public:
   /// Ends the client's wait with this reply, unless an open attempt serves it. Does nothing for an unknown client.
   void unblock(uint64_t client, reply last);
   /// True if the client is blocked, and has no attempt open that may serve it.
-  bool is_waiting(uint64_t client) const { return clients_.count(client) > 0 && !clients_.at(client).attempting; }
+  bool is_waiting(uint64_t client) const { return clients_.contains(client) && !clients_.at(client).attempting; }
   /// Null for an unknown client.
   const arguments* command_of(uint64_t client) const {
-    return clients_.count(client) > 0 ? &clients_.at(client).command : nullptr;
+    return clients_.contains(client) ? &clients_.at(client).command : nullptr;
   }
   /// Returns elements that a client has not received. @param command from commands::put_back_command().
   void put_back(vnode_id where, arguments command, monotonic now);

@@ -82,7 +82,7 @@ wait_registration wait_queues::enter(wait_ticket ticket, const arguments& comman
 
 void wait_queues::leave(const wait_ticket& ticket) {
   auto home = pollers_.find(ticket.poller);
-  if (home == pollers_.end() || home->second.orders.count(ticket.client) == 0)
+  if (home == pollers_.end() || !home->second.orders.contains(ticket.client))
     return;
   auto found = waiters_.extract({home->second.orders.extract(ticket.client).mapped(), ticket.poller, ticket.client});
   assert(!found.empty());
@@ -104,7 +104,7 @@ void wait_queues::close_offer(const wait_ticket& ticket, waiter& x) {
   for (const auto& key : x.wait.keys) {
     queues_.at(key).offered.erase(ticket);
     claimed_.insert(key);
-    if (newcomers_.count(key) > 0)
+    if (newcomers_.contains(key))
       closed_.insert(key);
     if (!planted(bug::declined_offer_dropped)) // The element may still be there.
       changed_.insert(key);
@@ -149,7 +149,7 @@ std::vector<wait_ticket> wait_queues::servable(const std::string& key, const key
     try {
       if (queue.ending_on_removal == 0 && scratch.find(key) == nullptr)
         break;
-      if (unserved.count(x.wait.interest) > 0)
+      if (unserved.contains(x.wait.interest))
         continue;
       scratch.blocked.reset();
       commands::run(x.command, scratch);
@@ -190,7 +190,7 @@ bool wait_queues::make_offers(const std::function<keyspace()>& scratch, const of
       offers_.emplace_back(now, ticket);
       pollers_.at(ticket.poller).wakes.push_back(ticket.client);
       woken.insert(ticket.poller);
-      if (claimed_.count(*key) == 0)
+      if (!claimed_.contains(*key))
         caused.insert(ticket);
     }
     key = changed_.erase(key);

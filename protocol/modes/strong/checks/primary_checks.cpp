@@ -158,7 +158,7 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
   auto is_short = logged && own.is_short_of(*logged);
   auto finding =
       "this replica holds " + counts_in_words(own) + (logged ? ", and its log counts " + counts_in_words(*logged) : "");
-  if (verdict.damaged.count(replica_.self) > 0) {
+  if (verdict.damaged.contains(replica_.self)) {
     replica_.is_damaged = true;
     successors_ = verdict.sound;
     replica_.tally.damage = finding + "; it differs from a sound replica, hands over, and takes a new copy";
@@ -166,7 +166,7 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
     auto has_witness = verdict.sound.size() > 1;
     auto is_confirmed =
         is_endorsed_ || ((has_witness || replica_.settings.is_salvaged) && are_all_heard(verdict.sound));
-    if (is_confirmed && verdict.sound.count(replica_.self) > 0) {
+    if (is_confirmed && verdict.sound.contains(replica_.self)) {
       correct_counts(*logged);
       is_short = false;
       replica_.tally.damage =
@@ -187,7 +187,7 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
 bool primary_checks::are_all_heard(const std::set<node_id>& voters) const {
   const auto& owners = replica_.place.owners;
   return all_of(owners,
-                [&](node_id node) { return voters.count(node) > 0 || primary_.leader().withholds_copy_from(node); });
+                [&](node_id node) { return voters.contains(node) || primary_.leader().withholds_copy_from(node); });
 }
 
 void primary_checks::correct_counts(const partition_counts& logged) {
@@ -224,7 +224,7 @@ void primary_checks::interrupt() {
 
 std::optional<node_id> primary_checks::successor() const {
   for (auto node : successors_)
-    if (replica_.place.roles.in_sync.count(node) > 0)
+    if (replica_.place.roles.in_sync.contains(node))
       return node;
   return std::nullopt;
 }

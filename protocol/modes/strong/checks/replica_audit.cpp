@@ -31,7 +31,7 @@ void replica_audit::ask(lease_instant now, const log_leader::send_fn& send) {
 }
 
 void replica_audit::on_answer(node_id from, const log_message& m, lease_instant now) {
-  if (m.round != round_ || awaited_.count(from) == 0)
+  if (m.round != round_ || !awaited_.contains(from))
     return;
   awaited_[from] = now;
   if (auto counts = attached_counts(m); counts && m.at == at_)
@@ -40,7 +40,7 @@ void replica_audit::on_answer(node_id from, const log_message& m, lease_instant 
     is_refused_ = true;
   else if (!m.at)
     answers_[from] = {};
-  if (answers_.count(from) > 0)
+  if (answers_.contains(from))
     awaited_.erase(from);
 }
 

@@ -28,7 +28,7 @@ replica_verdict judge_replicas(const std::map<node_id, replica_content>& replica
   // Older releases may all be short, so they alone do not outvote a replica that matches the counts.
   auto is_counted = any_of(verdict.sound, [&](node_id node) { return replicas.at(node).counts.has_value(); });
   for (const auto& [node, x] : replicas)
-    if (x.digest && verdict.sound.count(node) == 0 && (is_counted || !logged || !(x.counts == logged)))
+    if (x.digest && !verdict.sound.contains(node) && (is_counted || !logged || !(x.counts == logged)))
       verdict.damaged.insert(node);
   return verdict;
 }

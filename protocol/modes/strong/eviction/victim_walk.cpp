@@ -35,7 +35,7 @@ void victim_walk::step(replica_parts& replica, const open_entry& open, victim_po
     read_bytes_ += object.size();
     if (auto stored = decode_lww(object)) {
       owed_records_ -= std::min<size_t>(owed_records_, 1);
-      if (open.keys().count(last_.second) == 0)
+      if (!open.keys().contains(last_.second))
         pool.offer(candidate_of(last_.second, entry_of(*stored), stored->time));
     }
     work += 1 + (key.size() + object.size()) / bytes_per_work;

@@ -14,7 +14,7 @@ namespace crema::protocol::strong {
 
 /// Both are stored. No record ever has the second name: it is the first key of a purge.
 constexpr std::string_view flush_mark_name = "\xff\xfe\xc0page\xf5mark", purge_name = "\xff\xfe\xc0page\xf5purge";
-static_assert(flush_mark_name.substr(0, page_prefix.size()) == page_prefix);
+static_assert(flush_mark_name.starts_with(page_prefix));
 
 /// The mark for an entry whose states all survive the flush.
 key_state flush_mark_for(const log_entry& entry);

@@ -365,9 +365,8 @@ void log_copy::remove_log(position after, position upto) {
 
 void log_copy::scan_log(position after, const std::function<bool(position, std::string_view)>& visit) const {
   std::vector<dot_range> ranges;
-  runs_.visit(after, last(), [&ranges](uint64_t term, uint64_t first, uint64_t last) {
-    ranges.push_back({term, first, last});
-  });
+  runs_.visit(after, last(),
+              [&ranges](uint64_t term, uint64_t first, uint64_t last) { ranges.push_back({term, first, last}); });
   store_.scan_log(ranges, visit);
 }
 

@@ -15,7 +15,7 @@ std::optional<std::vector<std::string>> log_copy::keys_to_roll_back(position aft
   std::set<std::string> keys;
   auto has_flush = false;
   scan_log(after, [&](position, std::string_view record) {
-    has_flush = is_purge(record) && keys.count(std::string{flush_mark_name}) > 0;
+    has_flush = is_purge(record) && keys.contains(std::string{flush_mark_name});
     for (auto& key : decode_log_record(record).value_or(log_record{}).keys) {
       pause_point();
       keys.insert(std::move(key));
@@ -94,7 +94,7 @@ std::optional<partition_counts> log_copy::received_with(const log_message& state
   }
   if (!drops_all)
     visit_in_doubt(states.lost, [&](const key_state& x) {
-      if (seen.count(x.key) == 0)
+      if (!seen.contains(x.key))
         *sum -= partition_counts::of_checked_record(x.key, x.object);
     });
   return sum;

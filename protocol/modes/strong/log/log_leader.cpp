@@ -37,7 +37,7 @@ log_leader::log_leader(node_id self, const lease_view& leases, log_copy& copy, l
       last_sent_(copy.last()), others_read_(others_read) {}
 
 void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners, lease_instant now) {
-  assert(roles.primary == self_ && roles.in_sync.count(self_) > 0 && copy_.whole());
+  assert(roles.primary == self_ && roles.in_sync.contains(self_) && copy_.whole());
   if (roles_.since != roles.since)
     changed_ = now;
   roles_ = roles;
@@ -47,13 +47,14 @@ void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners,
   auto all = owners_;
   all.insert(roles_.in_sync.begin(), roles_.in_sync.end());
   all.erase(self_);
-  erase_if(followers_, [&](const auto& x) { return all.count(x.first) == 0; });
+  for (auto x = followers_.begin(); x != followers_.end();)
+    x = all.contains(x->first) ? std::next(x) : followers_.erase(x);
   for (auto node : roles_.in_sync)
     if (node != self_ && reading_.find(node) == reading_.end()) // Another primary may have let it read.
       reading_[node] = began_ + reads_at_most;
   for (auto node : all) {
     auto& x = followers_[node];
-    x.counts = roles_.in_sync.count(node) > 0;
+    x.counts = roles_.in_sync.contains(node);
     x.broken = x.broken && x.counts;
   }
 }
@@ -92,7 +93,7 @@ bool log_leader::let_read(node_id node, lease_instant now) {
   auto until = now + lease_times::by_any_clock(permit_time());
   auto x = followers_.find(node);
   if (x == followers_.end() || x->second.what != follower::stage::streaming || !ready() || withholds_permits_ ||
-      roles_.in_sync.count(node) == 0 || owners_.count(node) == 0 || leases_.leaves(node) || !may_read_until(until))
+      !roles_.in_sync.contains(node) || !owners_.contains(node) || leases_.leaves(node) || !may_read_until(until))
     return false;
   auto& known = reading_[node]; // An earlier primary may have given a longer permit.
   known = std::max(known, until);
@@ -214,7 +215,7 @@ std::optional<std::set<node_id>> log_leader::up_to_date() const {
     return std::nullopt;
   std::set<node_id> nodes;
   for (const auto& [node, x] : followers_)
-    if (x.what == follower::stage::streaming && roles_.in_sync.count(node) > 0)
+    if (x.what == follower::stage::streaming && roles_.in_sync.contains(node))
       nodes.insert(node);
   return nodes;
 }
@@ -247,7 +248,7 @@ bool log_leader::needs_an_epoch(lease_instant now) const {
   // An owner that follows and answers no lease request has voted against this node. Then it answers again.
   // No epoch helps if it stands still or is unfit, which counts as leaving.
   return begun_ && now > changed_ + forgiven_after() && any_of(owners_, [&](node_id node) {
-           return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) && !leases_.leaves(node) &&
+           return !roles_.in_sync.contains(node) && has_all(node) && silent(node) && !leases_.leaves(node) &&
                   leases_.is_heard(node, now) && leases_.has_lapsed(node, changed_, now);
          });
 }
@@ -285,7 +286,7 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
   facts.whole = up_to_date;
   facts.dispensable = [&full](node_id node) { return full.is_dispensable(node); };
   auto next = next_roles(roles_, self_, owners_, facts);
-  if (next && next->primary != self_ && is_for(preferred) && roles_.in_sync.count(preferred) > 0)
+  if (next && next->primary != self_ && is_for(preferred) && roles_.in_sync.contains(preferred))
     next->primary = preferred; // This node is no owner any more.
   auto hand_over = [&](node_id to) {
     next = roles_;
@@ -301,20 +302,20 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
       next->in_sync.erase(self_);
     }
   } else if (!next && begun_ && preferred != self_ && !leases_.leaves(preferred) && now > changed_ + balanced_after() &&
-             roles_.in_sync.count(preferred) > 0 && up_to_date(preferred) &&
+             roles_.in_sync.contains(preferred) && up_to_date(preferred) &&
              leases_.pace_of(preferred).peer == peer_pace::quick) {
     hand_over(preferred);
   }
   if (!next && needs_an_epoch(now))
     next = roles_;
-  auto stays = [&](node_id node) { return next->in_sync.count(node) > 0; };
+  auto stays = [&](node_id node) { return next->in_sync.contains(node); };
   if (!next || (next->primary != self_ && is_read_without(reading_, now, stays)))
     return std::nullopt;
-  assert(stays(next->primary) && roles_.in_sync.count(next->primary) > 0); // It has all committed entries.
+  assert(stays(next->primary) && roles_.in_sync.contains(next->primary)); // It has all committed entries.
   if (begun_)
     next->deposed.clear();
   for (auto node : next->in_sync)
-    if (roles_.in_sync.count(node) == 0) {
+    if (!roles_.in_sync.contains(node)) {
       asked_for_.insert(node);
       followers_[node].counts = true;
     }

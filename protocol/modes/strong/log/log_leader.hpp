@@ -66,7 +66,7 @@ public:
   /// entries.
   std::optional<std::set<node_id>> up_to_date() const;
   size_t owners() const { return owners_.size(); }
-  bool is_for(node_id owner) const { return owners_.count(owner) > 0; }
+  bool is_for(node_id owner) const { return owners_.contains(owner); }
   /// Queues this partition for each owner that can be sent a page of its catch-up.
   void ask_for_turns(catch_up_turns& turns, vnode_id partition) const;
   /// Uses such a turn. @pre all entries have been written. @returns the bytes that count against the rate of copies.

@@ -18,8 +18,8 @@ void log_leader::on_place(node_id from, follower& x, log_message place, lease_in
   auto may_copy = std::exchange(x.may_copy, false) || x.drops_copy || (!place.at && place.range) ||
                   !copy_.stored_counts() || planted(bug::short_copy_accepted);
   if (std::exchange(x.drops_copy, false) || !place.at || !copy_.runs().contains(*place.at) ||
-      (!place.lost.empty() && roles_.in_sync.count(from) > 0)) {
-    x.broken = roles_.in_sync.count(from) > 0; // It holds what may be the only copy: nothing here may replace it.
+      (!place.lost.empty() && roles_.in_sync.contains(from))) {
+    x.broken = roles_.in_sync.contains(from); // It holds what may be the only copy: nothing here may replace it.
     x.awaits_copy = !x.broken && !may_copy;
     x.left_behind = x.awaits_copy;
     if (x.awaits_copy)

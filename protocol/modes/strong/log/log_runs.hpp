@@ -18,7 +18,6 @@ struct position {
   uint64_t index = 0; ///< From 1. {0, 0}: before the first entry ever.
 
   friend bool operator==(position a, position b) { return a.term == b.term && a.index == b.index; }
-  friend bool operator!=(position a, position b) { return !(a == b); }
   friend bool operator<(position a, position b) { return std::tie(a.term, a.index) < std::tie(b.term, b.index); }
   friend bool operator<=(position a, position b) { return !(b < a); }
 };

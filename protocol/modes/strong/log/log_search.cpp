@@ -22,7 +22,7 @@ void log_search::on_time(lease_instant now, const send_fn& send) {
   ask.what = log_message::kind::ask;
   ask.round = roles_.since;
   for (auto node : holders_)
-    if (node != roles_.primary && told_.count(node) == 0)
+    if (node != roles_.primary && !told_.contains(node))
       send(node, ask);
 }
 

@@ -33,8 +33,7 @@ public:
   }
   /// The same for a span, in its direction. @param expected_keys about how many the visitor wants.
   virtual void scan_span(const key_span& keys, size_t /*expected_keys*/, const span_visitor& visit) {
-    visit_span(
-        keys, [this](const span_visitor& offer) { scan({}, offer); }, visit);
+    visit_span(keys, [this](const span_visitor& offer) { scan({}, offer); }, visit);
   }
   /// Scans from the first key on, but stops and returns false instead of waiting for the disk.
   virtual bool scan_if_loaded(const std::function<bool(std::string_view, std::string_view)>& visit) {

@@ -70,7 +70,8 @@ logged_names read_logged_names(const log_copy& copy, const log_place& from, posi
         auto [known, is_new] = indexes.emplace(name, read.names.size());
         if (is_new && read.names.size() == names_max)
           return false;
-        (is_new ? read.names.emplace_back() : read.names[known->second]) = {known->first, at, read.end};
+        auto& mention = is_new ? read.names.emplace_back() : read.names[known->second];
+        mention = logged_names::mention{known->first, at, read.end};
       }
       ++read.end.names;
       return true;

@@ -52,7 +52,7 @@ public:
   void on_link(node_id node) {
     if (longer_ && longer_->node == node)
       longer_.reset();
-    if (replica_.place.holders.count(node) > 0)
+    if (replica_.place.holders.contains(node))
       pool_.reset();
   }
 

@@ -130,7 +130,7 @@ void record_pool::on_fruitless_fetch(node_id from, std::optional<position> commo
   if (stage_ != stage::pooling)
     return;
   const auto& lost = replica_.copy.lost();
-  if (holders_.count(from) == 0)
+  if (!holders_.contains(from))
     holders_[from] = {lost, trusts_old_copies_ ? lost
                             : common           ? unchanged_since(replica_.copy, *common, lost)
                                                : key_ranges{}};
@@ -139,7 +139,7 @@ void record_pool::on_fruitless_fetch(node_id from, std::optional<position> commo
 
 void record_pool::go_on_with(node_id node, const send_fn& send) {
   auto is_read = [this](node_id x) {
-    return x == replica_.self || (holders_.count(x) > 0 && holders_.at(x).unread.empty());
+    return x == replica_.self || (holders_.contains(x) && holders_.at(x).unread.empty());
   };
   log_message question;
   question.what = log_message::kind::pool;

@@ -310,7 +310,7 @@ bool execution::has_expired(const std::string& key, expiry_ms at) {
 
 std::optional<entry> execution::read(const std::string& key) {
   note_key(key, false);
-  if (all_.open.keys().count(key) == 0)
+  if (!all_.open.keys().contains(key))
     budget_.before_read();
   auto x = all_.open.read(key);
   expire(key, x);

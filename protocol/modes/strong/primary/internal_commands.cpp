@@ -168,7 +168,7 @@ bool reads_open_snapshot(const request& x) {
 }
 
 const row* find(std::string_view command) {
-  if (command.substr(0, 3) != "kv.")
+  if (!command.starts_with("kv."))
     return nullptr;
   const auto* found = std::find_if(std::begin(rows), std::end(rows), [=](const row& x) { return x.name == command; });
   return found != std::end(rows) ? found : nullptr;

@@ -63,7 +63,7 @@ listed_page list_keys(execution& run, const listed_range& range, page_limits mos
       bytes += key.size();
       scanned += object.size();
       auto x = decode_lww(object);
-      if (x && changed.count(*ended) == 0 && is_live(*ended, deadlines_of(*x).ends_at) && is_wanted(type_of(*x)))
+      if (x && !changed.contains(*ended) && is_live(*ended, deadlines_of(*x).ends_at) && is_wanted(type_of(*x)))
         page.keys.emplace_back(key);
       return true;
     });

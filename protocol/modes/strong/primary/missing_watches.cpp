@@ -22,7 +22,7 @@ void missing_watches::forget_old(uint64_t now_ms) {
   if (now_ms >= swept_ms_ && now_ms < swept_ms_ + age_ms / 3)
     return;
   swept_ms_ = now_ms;
-  erase_if(keys_, [&](const auto& x) { return x.second.asked_ms + age_ms <= now_ms; });
+  std::erase_if(keys_, [&](const auto& x) { return x.second.asked_ms + age_ms <= now_ms; });
 }
 
 } // namespace crema::protocol::strong

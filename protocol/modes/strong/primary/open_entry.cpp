@@ -63,7 +63,7 @@ void open_entry::purge() {
 std::string open_entry::add_record(std::string body) {
   const auto& stored = replica_.copy.transactions().by_name();
   for (uint64_t slot = stored.size() + records_.size(), stride = 1;; slot += stride++)
-    if (auto name = transaction_record_name(slot); stored.count(name) == 0 && records_.count(name) == 0)
+    if (auto name = transaction_record_name(slot); !stored.contains(name) && !records_.contains(name))
       return records_.emplace(std::move(name), std::move(body)).first->first;
 }
 

@@ -20,7 +20,7 @@ public:
   /// Empty if the record is absent or cold.
   std::string record(const std::string& name) {
     meter().charge(commands::stored_read_units + name.size());
-    auto found = cold_.count(name) == 0 ? peek_(name) : std::nullopt;
+    auto found = !cold_.contains(name) ? peek_(name) : std::nullopt;
     if (!found)
       cold_.insert(name);
     meter().charge_bytes(found ? found->size() : 0);

@@ -20,7 +20,7 @@ public:
   /// @param copy how often the request was sent before. @returns false if a later copy has already arrived.
   bool admit(request_id id, uint64_t copy, lease_instant now) {
     if (copy == 0)
-      return latest_.count(id) == 0;
+      return !latest_.contains(id);
     auto& latest = latest_[id];
     if (copy > latest) {
       latest = copy;

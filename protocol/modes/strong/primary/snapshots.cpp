@@ -106,7 +106,7 @@ reply snapshots::list(held& x, const std::string& after, size_t count) {
     }
     return true;
   });
-  if (after.empty() || x.keys_upto.count(after) > 0) {
+  if (after.empty() || x.keys_upto.contains(after)) {
     auto before = x.keys_upto[after];
     partition_counts listed{before + stored};
     if (!more && x.counts && listed.is_short_of({x.counts->keys})) {
@@ -195,7 +195,7 @@ reply snapshots::export_key(const held& x, const std::string& key, uint64_t curs
 void snapshots::on_time(lease_instant now) {
   for (auto& x : open_)
     x.idle_since = x.idle_since.value_or(now);
-  erase_if(open_, [now](const held& x) {
+  std::erase_if(open_, [now](const held& x) {
     return now - x.idle_since.value_or(now) > (x.is_for_listing ? listing_idle_max : idle_max);
   });
 }

@@ -43,7 +43,7 @@ public:
   bool has_room() const { return bytes_ < bytes_max(); }
   /// The partitions that have a line.
   const lines& all_lines() const { return lines_; }
-  bool has_line(vnode_id partition) const { return lines_.count(partition) > 0; }
+  bool has_line(vnode_id partition) const { return lines_.contains(partition); }
   /// @pre has_line(partition)
   const waiting_request& first(vnode_id partition) const { return all_.at(*lines_.at(partition).begin()); }
   waiting_request* find(request_id id);

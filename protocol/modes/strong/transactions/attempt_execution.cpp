@@ -104,7 +104,7 @@ bool attempt_execution::has_hot_undeclared_key(const request& x, const key_chang
   if (changes.empty() || changes.size() > changes_max || writing_script_of(x) == 0)
     return false;
   auto declared = group_keys::of(x);
-  auto is_met = [&](const std::string* key) { return changes.count(*key) > 0 && changes_.count(*key) > 0; };
+  auto is_met = [&](const std::string* key) { return changes.contains(*key) && changes_.contains(*key); };
   auto meets_on_declared = any_of(declared.keys, is_met), is_hot = false;
   for (const auto& change : changes) {
     const auto& name = change.first;
@@ -164,7 +164,7 @@ void attempt_execution::divide(const full_owners& full, keyspace& keys) {
     part.now_ms = wall().ms;
     if (is_put_back(x))
       continue;
-    part.needs_budget = budgeted_.count(at) > 0 && !keys.was_blocked;
+    part.needs_budget = budgeted_.contains(at) && !keys.was_blocked;
     if (auto found = usable_.find(at); found != usable_.end())
       part.usable = found->second;
   }
@@ -303,7 +303,7 @@ std::string attempt_execution::version_of(const std::string& key) {
 
 /// A key that an earlier member has changed gets a version that no client can hold.
 std::string attempt_execution::watch(const std::string& key) {
-  if (changes_.count(key) > 0)
+  if (changes_.contains(key))
     return "changed";
   return first_text_in(ask_about(key, internal::watch({key})));
 }

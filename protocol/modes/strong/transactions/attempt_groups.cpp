@@ -37,7 +37,7 @@ void attempt_groups::add(candidate x) {
   if (!oldest)
     for (auto key : x.keys)
       claim(own, key);
-  assert(places_.count(x.id) == 0);
+  assert(!places_.contains(x.id));
   places_[x.id] = own.number;
   auto ahead =
       std::find_if(own.waiting.rbegin(), own.waiting.rend(), [&](const auto& y) { return !has_older_ticket(x, y); });
@@ -62,7 +62,7 @@ std::optional<request_id> attempt_groups::leader_of(request_id id) const {
   auto place = places_.find(id);
   if (place == places_.end())
     return id;
-  if (pauses_.count(place->second) > 0)
+  if (pauses_.contains(place->second))
     return std::nullopt;
   const auto& own = lines_.at(place->second);
   return (own.group.empty() ? own.waiting : own.group).front().id;

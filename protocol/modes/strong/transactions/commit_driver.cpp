@@ -141,7 +141,7 @@ bool commit_driver::has_fenced_earlier_terms() {
   if (has_synced_entry_ || planted(bug::abort_before_term))
     return true;
   attempt_id fence{keys_.replica.settings.partition, keys_.replica.place.roles.term, 0};
-  if (decisions_.count(fence) == 0 && !keys_.open.is_flushing())
+  if (!decisions_.contains(fence) && !keys_.open.is_flushing())
     log_decision(fence, {});
   return false;
 }
@@ -254,7 +254,7 @@ void commit_driver::withdraw_if_stalled(attempt_id id, running_attempt& x, lease
 
 /// The locks stay until home takes the answer. If the attempt commits before that, the answer has no effect.
 void commit_driver::withdraw(attempt_id id, running_attempt& x, partition_id awaited, lock_set locks) {
-  assert(decisions_.count(id) == 0);
+  assert(!decisions_.contains(id));
   ++x.past.withdrawals;
   x.yielded.emplace(awaited, std::move(locks));
   answers_.emplace_back(transaction_message{message_kind::restart, id, awaited}).busy = awaited;

@@ -37,7 +37,7 @@ public:
   /// Begins the next attempt of a request, after the answer `yield` or `restart`. No pause is needed: the calls of the
   /// new attempt are held back until it has the locks that the old one had to yield. Ends the old attempt.
   attempt_id begin_again(attempt_id old);
-  bool has(attempt_id id) const { return attempts_.count(id) > 0; }
+  bool has(attempt_id id) const { return attempts_.contains(id); }
   /// The request runs only in slices, so its attempts withdraw while another one is paused at home.
   void defer(attempt_id id) { attempts_.at(id).past.needs_slices = true; }
   /// Names the locks for which the attempt after this one has to queue.

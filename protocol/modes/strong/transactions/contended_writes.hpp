@@ -12,7 +12,7 @@ template <class Key>
 class contention_marks {
 public:
   bool empty() const { return reads_left_.empty(); }
-  bool has(const Key& key) const { return reads_left_.count(key) > 0; }
+  bool has(const Key& key) const { return reads_left_.contains(key); }
   void add(const Key& key) {
     if (reads_left_.size() >= keys_max() && !has(key))
       reads_left_.clear();

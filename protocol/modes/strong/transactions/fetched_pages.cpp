@@ -13,7 +13,7 @@ void fetched_pages::on_head(const commands::collection_head& head) {
 /// The name of a page begins with the id of its tree, and no id is the beginning of another.
 bool fetched_pages::knows_tree_of(const std::string& name) const {
   auto next = trees_.upper_bound(name);
-  return next != trees_.begin() && name.rfind(*std::prev(next), 0) == 0;
+  return next != trees_.begin() && name.starts_with(*std::prev(next));
 }
 
 void fetched_pages::add_children(const commands::garbage& parent) {
@@ -66,7 +66,7 @@ std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
       if (i >= count || guesses_ == 0)
         continue;
       if (auto sibling = commands::page_name(family.tree_id, family.numbers[i]);
-          pages_.count(sibling) == 0 && asked_.insert(sibling).second) {
+          !pages_.contains(sibling) && asked_.insert(sibling).second) {
         names.push_back(std::move(sibling));
         --guesses_;
       }
@@ -87,7 +87,7 @@ void fetched_pages::add_edges(std::vector<std::string>& names) {
       continue;
     for (auto number : {other.numbers.front(), other.numbers.back()}) {
       auto edge = commands::page_name(other.tree_id, number);
-      if (pages_.count(edge) == 0 && asked_.insert(edge).second)
+      if (!pages_.contains(edge) && asked_.insert(edge).second)
         names.push_back(std::move(edge));
       else if (other.height > 0)
         use(edge);
@@ -102,7 +102,7 @@ std::vector<std::string> fetched_pages::worth_fetching(const std::string& tree_i
     return place != nullptr && (place->second == 0 || place->second + 1 == families_[place->first].numbers.size());
   };
   std::vector<std::string> names;
-  for (auto x = pages_.lower_bound(tree_id); x != pages_.end() && x->first.rfind(tree_id, 0) == 0; ++x) {
+  for (auto x = pages_.lower_bound(tree_id); x != pages_.end() && x->first.starts_with(tree_id); ++x) {
     if (x->second.is_used || is_at_edge(x->first))
       names.push_back(x->first);
     if (names.size() > names_max) // The tree was scanned.

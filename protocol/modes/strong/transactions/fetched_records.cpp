@@ -16,7 +16,7 @@ void append_new_pages(std::vector<std::string>& names, const std::string& tree_i
   if (changes.pages.size() > changed_pages_max)
     return;
   for (const auto& [name, change] : changes.pages)
-    if (change.what == commands::page_change::kind::created && name.rfind(without_route(tree_id), 0) == 0)
+    if (change.what == commands::page_change::kind::created && name.starts_with(without_route(tree_id)))
       names.push_back(with_route(route_of(tree_id), name));
 }
 
@@ -191,7 +191,7 @@ bool fetched_records::upgrade(const std::map<partition_id, partition_changes>& c
   for (auto& [name, slot] : keys_) {
     pause_point();
     auto part = changes.find(home_.partition_of(name));
-    auto is_changed = part != changes.end() && part->second.keys.count(name) > 0;
+    auto is_changed = part != changes.end() && part->second.keys.contains(name);
     slot.need.writes |= is_changed;
     driver_.contended().on_use(name, is_changed);
     if (is_changed && part->first == home_.partition)

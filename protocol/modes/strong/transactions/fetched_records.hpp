@@ -61,7 +61,7 @@ public:
   /// The partitions that have answered, each with the generations of the waiters that it has registered.
   const std::map<partition_id, std::map<wait_ticket, std::string>>& participants() const { return participants_; }
   /// True if no run has used anything of this partition, so that its locks protect nothing.
-  bool is_unused(partition_id at) const { return used_partitions_.count(at) == 0 && blank_.waiters.empty(); }
+  bool is_unused(partition_id at) const { return !used_partitions_.contains(at) && blank_.waiters.empty(); }
   /// The index of the first blocked member that has to make way for an older client outside the group, or SIZE_MAX.
   size_t first_hindered() const { return first_hindered_; }
   uint64_t next_order() const { return next_order_; }

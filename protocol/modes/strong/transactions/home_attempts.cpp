@@ -35,7 +35,7 @@ std::variant<execution::outcome, wait_reason> home_attempts::advance(const turn&
   join_line(x);
   if (!(groups_.leader_of(x.id) == x.id))
     return wait_reason::attempt;
-  if (x.waiter && requests_.count(x.id) == 0 && keys_.waits.has_to_wait(x.waiter->ticket, x.waiter->command, x.id))
+  if (x.waiter && !requests_.contains(x.id) && keys_.waits.has_to_wait(x.waiter->ticket, x.waiter->command, x.id))
     return wait_reason::older_client;
   constexpr auto run_again = wait_reason::sliced_request;
   auto& state = state_of(x);
@@ -112,7 +112,7 @@ void home_attempts::end_attempt(request_id id) {
 }
 
 void home_attempts::give_up(request_id id) {
-  if (groups_.is_in_running_group(id) && requests_.count(id) == 0 && planted(bug::given_up_member_commits))
+  if (groups_.is_in_running_group(id) && !requests_.contains(id) && planted(bug::given_up_member_commits))
     return;
   end_attempt(groups_.is_in_running_group(id) ? groups_.leader_of(id).value_or(id) : id);
   groups_.remove(id);
@@ -302,7 +302,7 @@ void home_attempts::call_for_votes(attempt_state& attempt) {
   for (const auto& [at, generations] : attempt.records->participants()) {
     if (at == home().partition)
       continue;
-    if (attempt.changes.count(at) == 0 && (attempt.records->is_unused(at) || planted(bug::read_participant_excused))) {
+    if (!attempt.changes.contains(at) && (attempt.records->is_unused(at) || planted(bug::read_participant_excused))) {
       driver_.excuse(attempt.id, at);
       continue;
     }

@@ -51,7 +51,7 @@ public:
   home_attempts(primary_keys& keys, commit_driver& driver) : keys_(keys), driver_(driver) {}
 
   bool empty() const { return requests_.empty(); }
-  bool has(request_id id) const { return requests_.count(id) > 0 || copies_.count(id) > 0; }
+  bool has(request_id id) const { return requests_.contains(id) || copies_.contains(id); }
   /// Begins the request, or goes on with it. What the budget throws passes through, and the turn can be repeated.
   /// If a `waiter` blocks, the reply is its wait_registration.
   std::variant<execution::outcome, wait_reason> advance(const turn& x);

@@ -79,7 +79,7 @@ void home_attempts::report_hot_keys(const request_state& state, const request& l
 /// @returns the hot key.
 uint64_t home_attempts::narrow_line(const request_state& state, const attempt_draft& draft) {
   constexpr size_t keys_max = 10'000; // A group changes fewer keys, and a lone script may change millions.
-  if (copies_.count(state.id) == 0)
+  if (!copies_.contains(state.id))
     return 0;
   attempt_groups::key_hashes changed;
   for (const auto& [at, part] : draft.changes)

@@ -10,7 +10,7 @@ namespace crema::protocol::strong {
 
 void hot_keys::add(uint64_t hash, monotonic now) {
   auto has_fewer_uses = [](const auto& a, const auto& b) { return a.second.uses < b.second.uses; };
-  if (hints_.size() >= hints_max() && hints_.count(hash) == 0)
+  if (hints_.size() >= hints_max() && !hints_.contains(hash))
     hints_.erase(std::min_element(hints_.begin(), hints_.end(), has_fewer_uses));
   hints_[hash].until = now + kept_for();
 }

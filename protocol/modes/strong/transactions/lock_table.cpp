@@ -69,13 +69,13 @@ bool lock_table::is_own(const std::string& key) const {
 }
 
 void lock_table::request(const owner& who, const lock_set& locks, bool holds_nothing) {
-  while (releasing_.count(who) > 0) // A late copy of its first call has arrived.
+  while (releasing_.contains(who)) // A late copy of its first call has arrived.
     release(who);
   auto& x = owners_[who];
   x.holds_nothing = holds_nothing;
   x.has_waited = x.is_called = false;
   auto holds = [&](const std::string& name, bool is_shared) {
-    return x.held.count(name) > 0 && (is_shared || locks_.at(name).holders.at(who));
+    return x.held.contains(name) && (is_shared || locks_.at(name).holders.at(who));
   };
   auto want = [&](const std::string& name, bool is_shared) {
     pause_point();
@@ -188,7 +188,7 @@ lock_set lock_table::prepare(const owner& who, const std::vector<std::string_vie
   auto& x = owners_[who];
   assert(!who.is_local() && x.wanted.empty());
   x.is_prepared = true;
-  lock_set all{{}, x.held.count("") > 0};
+  lock_set all{{}, x.held.contains("")};
   all.keys.reserve(changed.size());
   for (auto name = x.held.upper_bound(""); name != x.held.end(); ++name) {
     auto is_changed = std::binary_search(changed.begin(), changed.end(), std::string_view{*name});
@@ -251,14 +251,14 @@ void lock_table::note_change(const std::string& name) {
 
 std::vector<attempt_id> lock_table::blockers_of(const owner& who) const {
   std::vector<attempt_id> holders;
-  auto next = owners_.count(who) > 0 ? std::optional{who} : std::nullopt;
+  auto next = owners_.contains(who) ? std::optional{who} : std::nullopt;
   while (next && holders.empty()) {
     auto waiter = *next;
     next.reset();
     any_blocker(waiter, [&](const owner& other, bool holds) {
       if (!holds)
         next = other;
-      else if (releasing_.count(other) == 0)
+      else if (!releasing_.contains(other))
         holders.push_back(other.attempt);
       return !holds;
     });

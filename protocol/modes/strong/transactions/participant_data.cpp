@@ -57,7 +57,7 @@ void serve_remote_waiters(primary_keys& all, record_query& query, lease_instant 
   auto has_older_offer = [&](const wait_ticket& ticket) {
     for (size_t i = 0; i < query.keys.size(); ++i)
       if (i >= told.keys.size() || told.keys[i]) // An absent key has nothing that an older client could lose.
-        if (auto older = all.waits.older_offer(ticket, query.keys[i]); older && ahead.count(*older) == 0)
+        if (auto older = all.waits.older_offer(ticket, query.keys[i]); older && !ahead.contains(*older))
           return true;
     return false;
   };

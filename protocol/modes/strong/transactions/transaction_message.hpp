@@ -23,7 +23,6 @@ struct attempt_id {
   auto tied() const { return std::tie(home, term, number); }
   friend bool operator<(const attempt_id& a, const attempt_id& b) { return a.tied() < b.tied(); }
   friend bool operator==(const attempt_id& a, const attempt_id& b) { return a.tied() == b.tied(); }
-  friend bool operator!=(const attempt_id& a, const attempt_id& b) { return !(a == b); }
 };
 
 /// All attempts of a request have the same age. The smaller one is older.

@@ -16,9 +16,7 @@ namespace crema::protocol::strong {
 
 /// No tree id begins with two zero bytes.
 constexpr std::string_view transaction_prefix{"\xff\xfe\xc0page\xf5\0\0txn", page_prefix.size() + 5};
-inline bool is_transaction_record(std::string_view name) {
-  return name.substr(0, transaction_prefix.size()) == transaction_prefix;
-}
+inline bool is_transaction_record(std::string_view name) { return name.starts_with(transaction_prefix); }
 std::string transaction_record_name(uint64_t slot);
 
 struct transaction_record {
@@ -46,12 +44,12 @@ public:
   const std::map<std::string, transaction_record>& by_name() const { return all_; }
   /// True if the stored value may have been replaced by a commit at another partition.
   bool is_prepared(const std::string& key) const {
-    return !prepared_.empty() && (prepared_.begin()->first.empty() || prepared_.count(key) > 0);
+    return !prepared_.empty() && (prepared_.begin()->first.empty() || prepared_.contains(key));
   }
   /// The same for any key of the span.
   bool is_prepared(const key_span& keys) const {
     auto first = prepared_.lower_bound(keys.low);
-    return prepared_.count({}) > 0 || (first != prepared_.end() && first->first < keys.high);
+    return prepared_.contains({}) || (first != prepared_.end() && first->first < keys.high);
   }
 
   /// True until the changes of records are on disk. Other partitions rely on them, whatever the bucket's durability.

@@ -27,7 +27,7 @@ public:
     if (route_of(name) != unplaced_route)
       return route_of(name);
     auto next = places_.upper_bound(name);
-    if (next == places_.begin() || name.rfind(std::prev(next)->first, 0) != 0)
+    if (next == places_.begin() || !name.starts_with(std::prev(next)->first))
       return std::nullopt;
     return std::prev(next)->second;
   }

@@ -81,12 +81,12 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
     for (auto& x : owners) {
       std::map<node_id, std::vector<replica_op>> batches;
       for (auto& [to, op] : std::exchange(x.port.sent, {}))
-        (op.what == replica_op::kind::apply && deaf.count(to_index(to)) > 0 ? withheld : batches[to]).push_back(op);
+        (op.what == replica_op::kind::apply && deaf.contains(to_index(to)) ? withheld : batches[to]).push_back(op);
       for (const auto& [to, ops] : batches)
         for (auto& a : handle(to_index(to), ops))
           x.table.on_answer(to, std::move(a), now);
       for (const auto& wanted : std::exchange(x.port.repairs, {})) {
-        auto is_done = unrepairable.count(to_index(wanted.stale)) == 0;
+        auto is_done = !unrepairable.contains(to_index(wanted.stale));
         if (is_done)
           catch_up(to_index(wanted.stale), to_index(wanted.source));
         if (wanted.request != 0)

@@ -629,7 +629,7 @@ public:
       gone.insert(replaces_[i].begin(), replaces_[i].end());
     std::vector<dot> values, seen;
     for (auto i : known)
-      (gone.count(i) != 0 ? seen : values).push_back(dot_of(i));
+      (gone.contains(i) ? seen : values).push_back(dot_of(i));
     for (auto i : gone)
       seen.push_back(dot_of(i));
     std::sort(values.begin(), values.end());
@@ -733,11 +733,11 @@ private:
     const auto& state = state_[who];
     if (asked_object ? below(4) != 0 : below(20) == 0) {
       get_.object_received(who, state, out_);
-      if (failed_.count(who) == 0 && asked)
+      if (!failed_.contains(who) && asked)
         gave_object_.insert(who);
     } else if (asked_digest || below(20) == 0) {
       get_.digest_received(who, digest_of(rule_, state), out_);
-      if (failed_.count(who) == 0 && asked)
+      if (!failed_.contains(who) && asked)
         gave_digest_.insert(who);
     }
   }
@@ -760,7 +760,7 @@ private:
   void fail(node_id who) {
     bool asked_object = std::count(out_.gets.begin(), out_.gets.end(), who) > 0;
     bool known = is_owner(who) || asked_object || std::count(out_.digests.begin(), out_.digests.end(), who) > 0;
-    if (known && gave_object_.count(who) == 0 && (asked_object || gave_digest_.count(who) == 0)) {
+    if (known && !gave_object_.contains(who) && (asked_object || !gave_digest_.contains(who))) {
       failed_.insert(who);
       gave_digest_.erase(who);
     }
@@ -780,7 +780,7 @@ private:
     for (auto id : answered) {
       bool covers_it = covers(rule_, *out_.object, state_[id]);
       covered += covers_it ? 1 : 0;
-      if (!hedged || gave_object_.count(id) != 0) {
+      if (!hedged || gave_object_.contains(id)) {
         ASSERT_TRUE(covers_it) << "misses what " << name(id) << " said it has";
       }
     }
@@ -826,7 +826,7 @@ private:
     std::set<node_id> known;
     for (const auto& ids : {out_.gets, out_.digests})
       for (auto id : ids)
-        if (failed_.count(id) == 0)
+        if (!failed_.contains(id))
           known.insert(id);
     for (auto id : known)
       whole = *join_encoded(whole, state_[id]);

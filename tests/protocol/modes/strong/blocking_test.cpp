@@ -27,7 +27,7 @@ struct test_poller final : blocked_clients::outbox {
     ++sent;
     sent_to.push_back(what.to.partition);
   }
-  bool has_left(uint64_t client) override { return left.count(client) > 0; }
+  bool has_left(uint64_t client) override { return left.contains(client); }
   vnode_id place_of(vnode_id home, std::string_view /*key*/) override { return successor.value_or(home); }
   void blocked(uint64_t /*client*/) override {}
   void end(uint64_t client, result<reply> outcome) override {

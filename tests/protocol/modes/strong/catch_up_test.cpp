@@ -38,7 +38,7 @@ protected:
   }
   /// @returns whether c has been taken in within so many steps.
   bool copy(int steps, bool with_writes) {
-    for (int step = 0; step < steps && wanted_in_sync().count(c) == 0; ++step) {
+    for (int step = 0; step < steps && !wanted_in_sync().contains(c); ++step) {
       if (step == 10) // Its page has been copied by now.
         ask({"SET", "key0", "new"});
       for (int i = 0; with_writes && i < 10; ++i)
@@ -46,7 +46,7 @@ protected:
       pass(std::chrono::seconds{1});
       release();
     }
-    return wanted_in_sync().count(c) > 0;
+    return wanted_in_sync().contains(c);
   }
 
   int copies_begun = 0;
@@ -123,7 +123,7 @@ TEST_F(StrongCatchUp, AnOwnerIsNotProposedBeforeItHasConfirmedTheLastPage) {
 
 TEST_F(StrongCatchUp, ADistantOwnerIsTakenInAlthoughAnEntryIsAlwaysOnItsWay) {
   begin(UINT64_MAX, 1);
-  for (int step = 0; step < 20 && wanted_in_sync().count(c) == 0; ++step) {
+  for (int step = 0; step < 20 && !wanted_in_sync().contains(c); ++step) {
     pass(std::chrono::milliseconds{100});
     release();
     ask({"INCR", "counter"});

@@ -131,7 +131,7 @@ private:
   uint64_t wall_ms(const node& n) const {
     return 1'000'000 + static_cast<uint64_t>(clock(n).time_since_epoch().count() / 1'000'000);
   }
-  bool reach(node_id a, node_id b) const { return a == b || cut_.count(std::minmax(a, b)) == 0; }
+  bool reach(node_id a, node_id b) const { return a == b || !cut_.contains(std::minmax(a, b)); }
   void send(const node& from, node_id to, std::function<void(node&)> what) {
     auto late = chance(.02) ? std::chrono::milliseconds{random_() % 3000} : std::chrono::milliseconds{0};
     flight_[to_index(from.id) * nodes + to_index(to)].push_back(

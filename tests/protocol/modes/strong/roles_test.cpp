@@ -11,8 +11,7 @@ namespace {
 constexpr node_id a{0}, b{1}, c{2}, d{3};
 
 owner_facts facts(const std::set<node_id>& lapsed, const std::set<node_id>& whole, bool ready = true) {
-  return {[lapsed](node_id x) { return lapsed.count(x) > 0; }, [whole](node_id x) { return whole.count(x) > 0; },
-          ready};
+  return {[lapsed](node_id x) { return lapsed.contains(x); }, [whole](node_id x) { return whole.contains(x); }, ready};
 }
 
 TEST(StrongRoles, ASilentOwnerIsDroppedAndTakenInWhenItHasAll) {

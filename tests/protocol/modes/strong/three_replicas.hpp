@@ -28,7 +28,7 @@ public:
   /// @param empty replicas that begin without a copy.
   explicit three_replicas(const std::set<node_id>& empty = {}) {
     for (auto id : {a, b, c})
-      at(id).replica.emplace(id, leases_, at(id).store, "", empty.count(id) == 0, std::vector<dot_range>{});
+      at(id).replica.emplace(id, leases_, at(id).store, "", !empty.contains(id), std::vector<dot_range>{});
   }
 
   partition& operator[](node_id id) { return *at(id).replica; }
@@ -43,14 +43,14 @@ public:
   void name(node_id primary, std::set<node_id> in_sync) {
     roles_ = as_agreed(roles_, {0, roles_.term, primary, std::move(in_sync)}, roles_.since + 1);
     for (auto id : {a, b, c})
-      if (down.count(id) == 0)
+      if (!down.contains(id))
         (*this)[id].on_ring({roles_, {a, b, c}, {a, b, c}, primary, false, min_in_sync}, now_);
     pass(std::chrono::milliseconds{1});
   }
   void pass(std::chrono::milliseconds time) {
     now_ += time;
     for (auto id : {a, b, c})
-      if (down.count(id) == 0) {
+      if (!down.contains(id)) {
         (*this)[id].clean(wall);
         (*this)[id].on_time(now_, sender(id));
         at(id).requests.go_on((*this)[id], wall, now_);
@@ -120,8 +120,8 @@ private:
   log_leader::send_fn sender(node_id from) {
     return [this, from](node_id to, const log_message& what) {
       message x{from, to, what};
-      x.what.takes_numbered_pages = what.takes_numbered_pages && old_releases.count(from) == 0;
-      if (what.what == log_message::kind::compared && !what.keys.empty() && old_releases.count(from) > 0) {
+      x.what.takes_numbered_pages = what.takes_numbered_pages && !old_releases.contains(from);
+      if (what.what == log_message::kind::compared && !what.keys.empty() && old_releases.contains(from)) {
         x.what.keys.clear(); // It knows no audits.
         x.what.at.reset();
       }
@@ -151,7 +151,7 @@ private:
   }
   void deliver() {
     for (; !in_flight_.empty(); in_flight_.pop_front())
-      if (const auto& x = in_flight_.front(); down.count(x.to) == 0) {
+      if (const auto& x = in_flight_.front(); !down.contains(x.to)) {
         (*this)[x.to].on_message(x.from, x.what, now_, sender(x.to));
         flush(x.to);
       }

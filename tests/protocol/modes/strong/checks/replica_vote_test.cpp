@@ -16,7 +16,7 @@ std::string verdict(const std::vector<replica_content>& all, const std::optional
   auto judged = judge_replicas(replicas, logged);
   std::string letters;
   for (const auto& x : replicas)
-    letters += judged.damaged.count(x.first) > 0 ? 'd' : judged.sound.count(x.first) > 0 ? 's' : '-';
+    letters += judged.damaged.count(x.first) > 0 ? 'd' : judged.sound.contains(x.first) ? 's' : '-';
   return letters;
 }
 

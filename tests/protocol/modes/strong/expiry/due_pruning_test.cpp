@@ -78,7 +78,7 @@ TEST(DuePruningOfABackup, DoesNotJudgeKeysByTheCountsOfAnOlderEntry) {
   all.down.clear();
   all.holds_back = [c = c](const three_replicas::message& x) { return x.to == c; };
   auto had_older_counts = false;
-  for (auto step = 0; step < 100 && all.wanted_in_sync().count(c) == 0; ++step) {
+  for (auto step = 0; step < 100 && !all.wanted_in_sync().contains(c); ++step) {
     all.pass(std::chrono::seconds{1});
     all.release();
     const auto& copy = all[c].copy();

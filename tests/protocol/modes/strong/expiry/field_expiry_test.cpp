@@ -253,7 +253,7 @@ using field_model = std::map<std::string, expiry_ms>;
 void change_at_random(expiring_primary& p, field_model& model, std::mt19937& dice) {
   auto field = std::to_string(dice() % 30);
   auto deadline = p.now_ms + 1 + dice() % 60;
-  auto existed = model.count(field) > 0;
+  auto existed = model.contains(field);
   if (auto choice = dice() % 16; choice < 8) {
     p.run({"hsetex", "h", "pxat", std::to_string(model[field] = deadline), "fields", "1", field, "1"});
   } else if (choice < 13) {

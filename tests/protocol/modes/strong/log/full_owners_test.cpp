@@ -38,7 +38,7 @@ protected:
     }
     return (*this)[a].roles().in_sync;
   }
-  bool has(node_id id, const std::string& key) { return keys_of(id).count(key) > 0; }
+  bool has(node_id id, const std::string& key) { return keys_of(id).contains(key); }
   std::string set(const std::string& key, size_t bytes = 1) {
     return ask({"SET", key, std::string(bytes, 'x')}).substr(0, 7);
   }

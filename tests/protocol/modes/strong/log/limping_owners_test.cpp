@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 constexpr node_id a{0}, b{1}, c{2};
 
 struct disks final : lease_view {
-  bool may_count_on(node_id node, lease_instant /*now*/) const override { return silent.count(node) == 0; }
+  bool may_count_on(node_id node, lease_instant /*now*/) const override { return !silent.contains(node); }
   bool has_lapsed(node_id /*node*/, lease_instant /*since*/, lease_instant /*now*/) const override { return false; }
   bool is_free_of(node_id /*node*/, uint64_t /*epoch*/, lease_instant /*now*/) const override { return true; }
   sync_times sync_times_of(node_id node) const override { return times.at(node); }

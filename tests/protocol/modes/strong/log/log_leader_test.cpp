@@ -16,8 +16,8 @@ constexpr lease_instant at_second(int x) { return lease_instant{seconds{x}}; }
 constexpr node_id a{0}, b{1}, c{2};
 
 struct chosen_leases final : lease_view {
-  bool may_count_on(node_id node, lease_instant) const override { return silent.count(node) == 0; }
-  bool has_lapsed(node_id node, lease_instant, lease_instant) const override { return lapsed.count(node) > 0; }
+  bool may_count_on(node_id node, lease_instant) const override { return !silent.contains(node); }
+  bool has_lapsed(node_id node, lease_instant, lease_instant) const override { return lapsed.contains(node); }
   bool is_free_of(node_id, uint64_t, lease_instant) const override { return true; }
   std::set<node_id> silent, lapsed;
 };

@@ -13,7 +13,7 @@ protected:
   std::set<std::string> look(read_ahead& ahead, size_t loads_max = 1000, const std::string& cold = "first") {
     std::set<std::string> asked;
     ahead.go_on(cold, loads_max, [&](const std::string& name) -> std::optional<std::string> {
-      if (loaded_.count(name) > 0)
+      if (loaded_.contains(name))
         return primary_.store.read(name);
       EXPECT_TRUE(asked.insert(name).second) << name;
       return std::nullopt;

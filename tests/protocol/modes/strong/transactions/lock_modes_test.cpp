@@ -34,7 +34,7 @@ protected:
     settle();
     return number;
   }
-  bool ends(const arguments& command, partition_id home) { return replies.count(begin({command}, home)) > 0; }
+  bool ends(const arguments& command, partition_id home) { return replies.contains(begin({command}, home)); }
   static arguments script_on(const std::string& key) {
     return {"eval", "return redis.call('incr', ARGV[1])", "0", key};
   }

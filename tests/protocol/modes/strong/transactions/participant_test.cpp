@@ -43,7 +43,7 @@ protected:
       for (auto& x : parts) {
         x.pass({});
         for (const auto& m : leader_of(x).take_transactions(now))
-          if (lost.count(sent.emplace_back(m).what) == 0)
+          if (!lost.contains(sent.emplace_back(m).what))
             deliver(m);
       }
   }
