@@ -12,17 +12,19 @@ import json
 import math
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 
 from changes import CPP, JOBS, ROOT, Added, direct_includes, sources, with_includes
 
+CLANG_TIDY = "clang-tidy-22"
 UNIT_SOURCES_MAX = 40
 SAMPLES = 10
 CLEAN = ROOT / "build" / "lint"
 # Clang follows paths only in the main file, and in the .cpp files that a main file of this name includes.
 UNIT_NAME = "UnifiedSource.cpp"
-FLAGS = ["-x", "c++", "-std=c++17", "-Wno-everything", "-Wreserved-identifier", '-DCREMA_VERSION=""', '-DCREMA_SOURCE_DIR=""',
+FLAGS = ["-x", "c++", "-std=c++23", "-Wno-everything", "-Wreserved-identifier", '-DCREMA_VERSION=""', '-DCREMA_SOURCE_DIR=""',
          '-DCREMA_BINARY_DIR=""', "-DCREMA_FAST_PATH", "-DFMT_SHARED", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL",
          "-DSPDLOG_SHARED_LIB"]
 # The compiler's warning replaces the slowest check. The last check looks only at the main file, which has no code here.
@@ -41,8 +43,16 @@ Unit = list[str]  # The sources and headers of one run of clang-tidy.
 
 @functools.cache
 def rules() -> bytes:
-    version = subprocess.run(["clang-tidy", "--version"], stdout=subprocess.PIPE, check=True).stdout
+    version = subprocess.run([CLANG_TIDY, "--version"], stdout=subprocess.PIPE, check=True).stdout
     return version + (ROOT / ".clang-tidy").read_bytes() + pathlib.Path(__file__).read_bytes()
+
+
+@functools.cache
+def standard_library() -> str:
+    """The option with which clang reads the headers of the GCC that builds crema."""
+    gcc = shutil.which("g++", path=ROOT / "build" / "toolchain" / "bin") or "g++"
+    libgcc = subprocess.run([gcc, "-print-libgcc-file-name"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    return f"--gcc-install-dir={pathlib.Path(libgcc).parent}"
 
 
 def without_comments(text: str) -> str:
@@ -93,9 +103,9 @@ def clang_tidy(unit: Unit, added: Added) -> str:
         copies = copy_unit(unit, pathlib.Path(directory))
         lines = [{"name": UNIT_NAME}, *({"name": f"{directory}/{copies[name]}", "lines": added[name]} for name in unit if name in added)]
         analyzer = ANALYZER_IN_TESTS if unit[0].startswith("tests/") else ANALYZER
-        done = subprocess.run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"--checks={CHECKS}",
+        done = subprocess.run([CLANG_TIDY, "--quiet", f"--config-file={ROOT}/.clang-tidy", f"--checks={CHECKS}",
                                f"--line-filter={json.dumps(lines)}", f"{directory}/{UNIT_NAME}", "--", *FLAGS, f"-I{directory}",
-                               "-Xclang", "-analyzer-config", "-Xclang", analyzer], capture_output=True, text=True)
+                               standard_library(), "-Xclang", "-analyzer-config", "-Xclang", analyzer], capture_output=True, text=True)
     if done.returncode != 0 and "error: " not in done.stdout:
         return f"error: clang-tidy ended with code {done.returncode} on {' '.join(unit)}: {done.stderr!r}"
     return done.stdout.replace(f"{directory}/", "").replace(".hpp.cpp", ".hpp")

@@ -25,7 +25,7 @@ void read_repairs::finish(const job& done, const std::string& error, size_t byte
 
 /// Sends one request of a job; any error ends the job.
 template <class Reply, class Request, class Next>
-void read_repairs::step(const job& j, node_id to, Request request, Next next) {
+void read_repairs::step(const job& j, node_id to, Request request, const Next& next) {
   const auto* target = ctx_.replica_of(to, j.what.vnode.partition);
   if (target == nullptr)
     return finish(j, ctx_.env->name_of(to) + " is not linked");

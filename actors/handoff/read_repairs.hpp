@@ -36,7 +36,7 @@ private:
   void tell(const job& j, bool done);
   void finish(const job& done, const std::string& error, size_t bytes = 0);
   template <class Reply, class Request, class Next>
-  void step(const job& j, node_id to, Request request, Next next);
+  void step(const job& j, node_id to, Request request, const Next& next);
   void run(const job& j);
   void run_next();
 

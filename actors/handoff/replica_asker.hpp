@@ -34,7 +34,7 @@ public:
   replica_asker(caf::event_based_actor& self, env_ptr env) : self_(self), env_(std::move(env)) {}
 
   template <class Reply, class Request, class OnReply>
-  void ask(question asked, Request request, OnReply on_reply) {
+  void ask(question asked, Request request, const OnReply& on_reply) {
     auto q = std::make_shared<const question>(std::move(asked));
     auto on_error = [this, q, on_reply](const caf::error& e) {
       fetch_or_fail(q, e, [q, on_reply](caf::message& m) {

@@ -72,7 +72,8 @@ private:
   void perform(const scrub_ptr& x, step next);
   template <class Reply, class Request>
   void ask(const scrub_ptr& x, std::vector<std::pair<size_t, Request>> requests,
-           std::function<std::string(size_t owner, const Reply&)> check, std::function<void(std::vector<Reply>)> next);
+           const std::function<std::string(size_t owner, const Reply&)>& check,
+           const std::function<void(std::vector<Reply>)>& next);
   void leave_out(const scrub_ptr& x, const std::map<size_t, std::string>& failed);
   void ask_for_hashes(const scrub_ptr& x, step which);
   void ask_for_objects(const scrub_ptr& x);

@@ -126,8 +126,8 @@ void scrubber::perform(const scrub_ptr& x, step next) {
 /// @param check returns what is wrong with a reply.
 template <class Reply, class Request>
 void scrubber::ask(const scrub_ptr& x, std::vector<std::pair<size_t, Request>> requests,
-                   std::function<std::string(size_t owner, const Reply&)> check,
-                   std::function<void(std::vector<Reply>)> next) {
+                   const std::function<std::string(size_t owner, const Reply&)>& check,
+                   const std::function<void(std::vector<Reply>)>& next) {
   struct gathering {
     std::vector<Reply> replies;
     std::map<size_t, std::string> failed;

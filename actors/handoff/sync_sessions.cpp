@@ -100,7 +100,7 @@ void sync_sessions::mark_stuck(const session_ptr& s) {
 
 /// Sends one request of a session to the local or the source's replica. Nearly any error ends the session.
 template <class Reply, class Request, class Next>
-void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next next) {
+void sync_sessions::step(const session_ptr& s, node_id to, Request request, const Next& next) {
   const auto* target = ctx_.replica_of(to, s->vnode.partition);
   if (target == nullptr)
     return give_up_or_wait(s, ctx_.env->name_of(to) + " is not linked");

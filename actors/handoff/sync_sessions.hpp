@@ -71,7 +71,7 @@ private:
   void probe(const session_ptr& s);
   void mark_stuck(const session_ptr& s);
   template <class Reply, class Request, class Next>
-  void step(const session_ptr& s, node_id to, Request request, Next next);
+  void step(const session_ptr& s, node_id to, Request request, const Next& next);
   uint32_t catch_up_bytes(const sync_session& s, const std::string& clock);
   void fetch_page(const session_ptr& s, const std::string& clock);
   void after_part(const session_ptr& s, const fill_page& page);

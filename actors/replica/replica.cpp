@@ -17,7 +17,7 @@ void between_key_turns(replica_self self, std::function<void()> work) {
 
 /// Runs a write that another actor of this node has requested.
 template <class Message, class Work>
-void run_own_write(replica_self self, Message& x, Work work) {
+void run_own_write(replica_self self, Message& x, const Work& work) {
   self->state.jobs.run<needs::writable_store>([self, x = std::move(x), work]() mutable {
     between_key_turns(self, [self, message = std::move(x), work] { work(*self->state.work, message); });
     want_flush(self);

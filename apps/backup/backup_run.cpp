@@ -57,6 +57,7 @@ void backup_run::run() {
   save_users(); // Now, because a later failure may lead to a node that does not know the newest ones.
   save_settings();
   std::vector<bucket_facts> chosen;
+  chosen.reserve(point_.buckets.size());
   for (const auto& b : point_.buckets)
     chosen.push_back(*nodes_.find_bucket(b.name()));
   progress_ = std::make_unique<progress>(o_.quiet, o_.follow ? 0 : nodes_.estimate_keys(chosen));

@@ -4,6 +4,7 @@
 #include "apps/transfer/interrupt.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 namespace crema::cli {
 
@@ -78,6 +79,7 @@ result<std::vector<const backup_point*>> last_whole_ones(const archive& backups,
 } // namespace
 
 result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count) {
+  assert(count > 0);
   pruning done;
   const auto& points = backups.points();
   if (!has_many_more(backups, count))

@@ -139,6 +139,7 @@ result<std::vector<stored_value>> values_in_reply(resp_reply& told) {
   if (fields.size() != 3 || fields[1].elements.empty() || fields[1].elements.size() != fields[2].elements.size())
     return fail("the reply to KV.VERSION cannot be read: the node is of another release");
   std::vector<stored_value> values;
+  values.reserve(fields[1].elements.size());
   for (size_t i = 0; i < fields[1].elements.size(); ++i)
     values.push_back({std::move(fields[1].elements[i].text), 0,
                       static_cast<uint64_t>(std::max<int64_t>(fields[2].elements[i].integer, 0))});

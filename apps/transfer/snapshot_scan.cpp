@@ -106,6 +106,7 @@ result<std::vector<snapshot_scan::listed_key>> snapshot_scan::next(uint32_t coun
     return fail(unreadable_snapshot);
   after_ = fields[0].what == resp_reply::kind::nil ? std::nullopt : std::optional{std::move(fields[0].text)};
   std::vector<listed_key> page;
+  page.reserve(fields[1].elements.size());
   for (size_t i = 0; i < fields[1].elements.size(); ++i)
     page.push_back({std::move(fields[1].elements[i].text), std::move(fields[2].elements[i].text)});
   return page;

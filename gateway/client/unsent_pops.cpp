@@ -55,8 +55,9 @@ bool unsent_pops::has_script() const {
 std::vector<std::pair<vnode_id, commands::arguments>> unsent_pops::take_put_backs() {
   std::vector<std::pair<vnode_id, commands::arguments>> put_backs;
   for (const auto& [sequence, x] : std::exchange(all_, {})) {
-    auto told = protocol::strong::decode_reply(x.reply.value_or("")).value_or(commands::reply{});
-    auto replies = x.what.is_transaction ? std::move(told) : commands::reply::array_of(std::move(told));
+    auto replies = protocol::strong::decode_reply(x.reply.value_or("")).value_or(commands::reply{});
+    if (!x.what.is_transaction)
+      replies = commands::reply::array_of(std::move(replies));
     for (size_t i = 0; i < replies.items.size(); ++i) {
       for (auto& of_script : commands::put_backs_of_script(replies.items[i]))
         put_backs.emplace_back(x.what.where, std::move(of_script));

@@ -30,7 +30,7 @@ std::string encode_library(const function_library& library) {
 
 /// Calls `visit(name, flags, description)` for each function, and copies nothing. @returns the code.
 template <class Visit>
-std::string_view read_library(std::string_view encoded, Visit visit) {
+std::string_view read_library(std::string_view encoded, const Visit& visit) {
   protocol::byte_reader in{encoded};
   for (auto count = in.varint(); count > 0 && in.ok(); --count) {
     auto name = in.bytes();

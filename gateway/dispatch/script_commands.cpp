@@ -21,7 +21,7 @@ constexpr size_t digested_call_bytes_max = size_t{64} << 10;
 
 /// Tells the other nodes and replies when they know it. A part of EXEC replies at once.
 template <class Write>
-void share_script(call& c, script_news news, Write write) {
+void share_script(call& c, script_news news, const Write& write) {
   if (!c.in_exec)
     return c.requests.ask(c, std::move(news), on_success([write](completion& done) { write(done.out); }));
   c.requests.port().ask({}, std::move(news));

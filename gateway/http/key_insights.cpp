@@ -46,15 +46,16 @@ bool is_admitted(const exchange_ptr& to, std::optional<problem> denied, const st
 
 void data_service::tell_replicas(const exchange_ptr& to, const acl::user_ptr& who) {
   const auto* bucket = bucket_of(to);
-  const auto* key = to->where().parameter("key");
   if (bucket == nullptr)
     return;
-  auto is_valid = key != nullptr && !key->empty() && key->size() <= key_bytes_max;
+  const auto* given = to->where().parameter("key");
+  auto key = given != nullptr ? *given : "";
+  auto is_valid = !key.empty() && key.size() <= key_bytes_max;
   if (is_admitted(to,
-                  is_valid ? may_run(*who, *bucket, {"kv.replicas", *key})
+                  is_valid ? may_run(*who, *bucket, {"kv.replicas", key})
                            : make_problem("bad_parameter", "the parameter key must name a key"),
                   "key"))
-    node_.inspect_keys({bucket->id, *key}, [to](const result<inspection_result>& found) {
+    node_.inspect_keys({bucket->id, key}, [to](const result<inspection_result>& found) {
       found ? answer_json(to, found->json) : to->answer(refuse(to->asked(), problem_of(found.error(), false)));
     });
 }

@@ -10,6 +10,7 @@ namespace crema::gateway::resp {
 template <class F>
 void worker::for_each_session(F what) {
   std::vector<client_socket*> all;
+  all.reserve(sessions_.size());
   for (const auto& [s, owned] : sessions_)
     all.push_back(s);
   for (auto* s : all) {

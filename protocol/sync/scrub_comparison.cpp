@@ -83,6 +83,7 @@ scrub_comparison::step scrub_comparison::on_objects(std::vector<stored_objects> 
   for (size_t k = 0; k < count; ++k) {
     const auto& key = keys_[k];
     std::vector<scrub_copy> copies;
+    copies.reserve(found.size());
     for (size_t i = 0; i < found.size(); ++i)
       copies.push_back({listed(i, key).held, std::move(found[i].objects[k])});
     auto verdict = judging.judge(copies);

@@ -31,6 +31,7 @@ std::vector<bucket_places> places_of(const ring& now, const std::vector<bucket>&
 
 std::vector<bucket_places> places_of(const ring& joint) {
   std::vector<bucket_places> places;
+  places.reserve(joint.buckets.size());
   for (const auto& b : joint.buckets)
     places.push_back({b.n, numbers_to_be(joint, b).n, b.id, only_partition(joint, b), b.shards});
   return places;

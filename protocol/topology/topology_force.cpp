@@ -107,6 +107,7 @@ private:
       const auto* m = now_.find(name);
       if (m == nullptr) {
         std::vector<std::string> all;
+        all.reserve(now_.members.size());
         for (const auto& each : now_.members)
           all.push_back(each.name);
         return "force-epoch remove " + name + ": there is no such node (allowed: one of " + listed(all) + ")";
