@@ -2,6 +2,13 @@
 include(GNUInstallDirs)
 
 install(TARGETS crema)
+# The libraries of a compiler that is newer than the system. They are not linked statically, because CAF must use the same ones.
+foreach(library IN LISTS CREMA_RUNTIME)
+  cmake_path(GET library FILENAME name)
+  file(REAL_PATH ${library} file)
+  install(FILES ${file} DESTINATION lib/crema RENAME ${name})
+  set_target_properties(crema PROPERTIES INSTALL_RPATH $ORIGIN/../lib/crema)
+endforeach()
 install(FILES copyright DESTINATION ${CMAKE_INSTALL_DOCDIR})
 file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/config/*.json)
 install(FILES ${examples} DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)

@@ -2,6 +2,9 @@
 #   docker build -t crema -f scripts/container/Dockerfile .
 #   docker run --restart unless-stopped -p 6379:6379 -v crema:/var/lib/crema -e CREMA_REQUIREPASS=PASSWORD crema serve
 FROM debian:bookworm-slim AS build
+# For GCC and CMake, which are too old in Debian 12 (scripts/toolchain).
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 COPY . /crema
 RUN /crema/scripts/package
 

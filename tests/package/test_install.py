@@ -39,7 +39,8 @@ class Install(unittest.TestCase):
         pages = [path for folder in ("docs", "examples") for path in (ROOT / folder).rglob("*")
                  if path.is_file() and "node_modules" not in path.parts]
         examples |= {f"usr/share/doc/crema/{path.relative_to(ROOT)}" for path in pages if path.name != "crema.1"}
-        self.assertEqual({str(path.relative_to(self.root)) for path in self.root.rglob("*") if path.is_file()}, examples | {
+        installed = {str(path.relative_to(self.root)) for path in self.root.rglob("*") if path.is_file()}
+        self.assertEqual(installed - {"usr/lib/crema/libstdc++.so.6", "usr/lib/crema/libgcc_s.so.1"}, examples | {
             "usr/bin/crema",
             "usr/lib/systemd/system/crema.service",
             "usr/lib/systemd/system/crema-serve.service",
@@ -53,6 +54,12 @@ class Install(unittest.TestCase):
             "usr/share/doc/crema/examples/monitoring/dashboard.json",
             "usr/share/man/man1/crema.1.gz",
         })
+
+    def test_the_program_needs_no_library_of_the_compilers_folder(self):
+        libraries = re.findall(r"lib(?:stdc\+\+|gcc_s)\S* => (\S+)", output_of("ldd", self.binary))
+        self.assertEqual(len(libraries), 2)
+        for library in libraries:
+            self.assertRegex(library, f"^({re.escape(str(self.root))}|/usr/lib|/lib)")
 
     def test_the_unit_starts_the_installed_binary(self):
         unit = (self.root / "usr/lib/systemd/system/crema.service").read_text()
