@@ -390,9 +390,9 @@ int main(int argc, char** argv) {
       ->needs(app.add_option("--seconds", s.seconds, "With --rate")->check(CLI::PositiveNumber));
   CLI11_PARSE(app, argc, argv);
   try {
-    std::cout << load{s}.run() << std::endl;
+    std::cout << load{s}.run() << '\n';
   } catch (const std::exception& e) {
-    std::cerr << "steady_load: " << e.what() << std::endl;
+    std::cerr << "steady_load: " << e.what() << '\n';
     return 1;
   }
   return 0;

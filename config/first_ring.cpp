@@ -27,6 +27,7 @@ std::vector<protocol::replica_group> first_groups(const cluster_config& config,
 
 std::vector<protocol::member> members_of(const cluster_config& config) {
   std::vector<protocol::member> members;
+  members.reserve(config.nodes.size());
   for (const auto& n : config.nodes)
     members.push_back({node_id{}, n.name, n.host, n.zone, n.weight, n.peer_port, n.resp_port});
   std::sort(members.begin(), members.end(), [](const auto& a, const auto& b) { return a.name < b.name; });

@@ -46,6 +46,7 @@ evidence run_checks::evidence_now() const {
 
 std::vector<std::shared_ptr<storage::store>> run_checks::all_stores() const {
   std::vector<std::shared_ptr<storage::store>> result;
+  result.reserve(world_.nodes());
   for (size_t n = 0; n < world_.nodes(); ++n)
     result.push_back(world_.member(n) ? world_.store(n) : nullptr);
   return result;

@@ -24,6 +24,7 @@ int no_password(char*, int, int, void*) { return -1; }
 
 template <class T, class Read>
 T read_pem(const std::string& file, const char* what, std::string& why, Read read) {
+  // NOLINTNEXTLINE(clang-analyzer-unix.Stream): the analyzer does not look into std::unique_ptr.
   file_ptr in{std::fopen(file.c_str(), "re")};
   if (!in) {
     why = file + " cannot be read: " + std::strerror(errno);

@@ -55,7 +55,7 @@ std::string refusal_by_peers(const files& which) {
     return why;
   for (auto purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     STACK_OF(X509)* chain = nullptr;
-    SSL_CTX_get0_chain_certs(context.get(), &chain);
+    SSL_CTX_get0_chain_certs(context.get(), static_cast<void*>(&chain));
     verification_ptr verification{X509_STORE_CTX_new()};
     auto* v = verification.get();
     if (v == nullptr || X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(context.get()),
@@ -76,7 +76,7 @@ chain_end first_end(SSL_CTX* context, const files& which) {
   chain_end first{end_of(own), fmt::format("{} ends on {}: renew it (crema tls add --force)", which.certificate,
                                            date_of(end_of(own)))};
   STACK_OF(X509)* sent = nullptr;
-  SSL_CTX_get0_chain_certs(context, &sent);
+  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&sent));
   verification_ptr verification{X509_STORE_CTX_new()};
   if (!verification || X509_STORE_CTX_init(verification.get(), SSL_CTX_get_cert_store(context), own, sent) != 1)
     return first;

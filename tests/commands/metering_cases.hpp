@@ -289,6 +289,7 @@ public:
     for (auto line : setup_commands)
       commit({expand(line)});
     std::vector<arguments> entries;
+    entries.reserve(scale);
     for (size_t i = 0; i < scale; ++i)
       entries.push_back({"xadd", "stream", std::to_string(i) + "-1", "f", "v"});
     entries.push_back(expand("xreadgroup group g c count {n} streams stream >"));

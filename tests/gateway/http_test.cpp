@@ -102,6 +102,7 @@ TEST_F(Http, TellsWhomItSendsAway) {
   opts.max_clients = 1;
   start(opts);
   std::vector<test_client> idle;
+  idle.reserve(http_connections_max(1));
   for (uint32_t i = 0; i < http_connections_max(1); ++i)
     idle.emplace_back(gateway_->http_port());
   auto answer = test_client(gateway_->http_port()).receive_all();

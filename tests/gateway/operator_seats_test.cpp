@@ -51,6 +51,7 @@ TEST_F(OperatorSeats, AreForWhatOperatorsAsk) {
 
 TEST_F(OperatorSeats, CannotBeTakenAwayByClientsThatWait) {
   std::vector<test_client> silent;
+  silent.reserve(size_t{3} * operators_max);
   for (uint32_t i = 0; i < 3 * operators_max; ++i)
     silent.emplace_back(gateway_->resp_port());
   expect_operator_gets_in();

@@ -10,7 +10,7 @@ constexpr size_t key_count = 40;
 std::string key(size_t i) { return "k" + std::to_string(10 + i); }
 
 void damage(world& w, size_t node, bad_scan::kind how) {
-  for (partition_id p = 0; p < w.cluster().partitions; ++p)
+  for (partition_id p = 0; std::cmp_less(p, w.cluster().partitions); ++p)
     for (auto place : {vnode_id{0, p}, other_place({0, p})})
       w.damage_scans(node, place, {how, [](std::string_view name) { return name.starts_with("k3"); }});
 }

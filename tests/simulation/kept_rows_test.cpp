@@ -37,7 +37,7 @@ TEST(KeptRows, HoldUpNoOtherBucketAndAreServedOnTheMembersReturn) {
   scratch_world w;
   ASSERT_TRUE(w.settled());
   EXPECT_FALSE(w.holding_member().votes());
-  for (partition_id p = 0; p < w.cluster().partitions; ++p)
+  for (partition_id p = 0; std::cmp_less(p, w.cluster().partitions); ++p)
     EXPECT_FALSE(w.newest_ring().owns(w.holding_member().id, p, w.newest_ring().buckets[1]));
   w.start(w.holder);
   w.run(seconds{4});

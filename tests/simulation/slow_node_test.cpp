@@ -127,7 +127,7 @@ TEST(SlowNode, AListingDoesNotWaitForIt) {
   slow_down(w, {0, cause::delay, 280}, {});
   w.run(seconds{10});
   auto pages = std::make_shared<size_t>();
-  for (key_query query; query.partition < w.cluster().partitions; ++query.partition)
+  for (key_query query; std::cmp_less(query.partition, w.cluster().partitions); ++query.partition)
     w.list(1, query, [pages](const key_page& page) { *pages += page.status == errc::ok ? 1 : 0; });
   w.run(milliseconds{200});
   EXPECT_EQ(*pages, w.cluster().partitions);

@@ -44,7 +44,7 @@ inline world::options three_causal_nodes() {
 inline size_t keys_of(const world& w, size_t node) {
   size_t count = 0;
   auto one_more = [&count](std::string_view, std::string_view) { return ++count > 0; };
-  for (partition_id p = 0; p < w.cluster().partitions; ++p)
+  for (partition_id p = 0; std::cmp_less(p, w.cluster().partitions); ++p)
     EXPECT_TRUE(w.store(node)->scan({0, p}, {}, one_more).ok());
   return count;
 }

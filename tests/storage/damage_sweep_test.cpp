@@ -145,7 +145,7 @@ TEST(DamageSweep, EveryOutcomeIsTheRightDataOrADetectedFault) {
         model.write_again(*running);
       auto files = files_of(path, kind);
       ASSERT_FALSE(files.empty()) << kind;
-      auto file = files[random() % files.size()];
+      const auto& file = files[random() % files.size()];
       SCOPED_TRACE("seed=" + std::to_string(seed) + (running ? " open " : " closed ") + file.string() + " " +
                    damage(file, random));
       if (running)

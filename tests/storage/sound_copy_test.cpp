@@ -137,7 +137,8 @@ TEST_F(SoundCopy, ASoundDatabaseLosesNothing) {
 }
 
 TEST_F(SoundCopy, ABadBlockCostsOnlyItsKeys) {
-  for (auto [key, lost_max] : {std::pair{name(150), 40U}, {name(101), 3U}}) { // The second one is in a blob file.
+  for (const auto& [key, lost_max] :
+       {std::pair{name(150), 40U}, {name(101), 3U}}) { // The second one is in a blob file.
     auto part = model[{{1, 2}, key}].substr(50, 30);
     auto made = copy_after([&](const fs::path& db) { flip_stored(db, part); });
     ASSERT_TRUE(made) << made.error().text;

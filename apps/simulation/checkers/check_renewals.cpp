@@ -69,10 +69,13 @@ private:
     return forms;
   }
 
-  bool is_there_for_sure(const write_record& w, const possible_forms& forms) const {
-    return forms.known != nullptr && !w.closed &&
-           none_of(w.replaced_by, [&](size_t j) { return may_be_read(k_.writes[j]); }) &&
-           none_of(forms.all, [&](const write_record* x) { return clock_.may_have_passed(x->expires_at, x->at); });
+  /// What is wrong if a reply lacks the sibling; empty if it may be gone.
+  std::string if_absent(const write_record& w, const possible_forms& forms) const {
+    const auto* known = forms.known;
+    auto is_there_for_sure =
+        known != nullptr && !w.closed && none_of(w.replaced_by, [&](size_t j) { return may_be_read(k_.writes[j]); }) &&
+        none_of(forms.all, [&](const write_record* x) { return clock_.may_have_passed(x->expires_at, x->at); });
+    return is_there_for_sure ? must_not_miss(*known) : "";
   }
 
   std::string in_get(const write_record& w, const possible_forms& forms) const {
@@ -80,14 +83,13 @@ private:
     auto is_shown = [&](const write_record* x) { return x->expires_at == shown->expires_at; };
     if (shown != nullptr && none_of(forms.all, is_shown))
       return fmt::format("it returned {} with an outdated expiry", name_of(w, e_));
-    return shown == nullptr && is_there_for_sure(w, forms) ? must_not_miss(*forms.known) : "";
+    return shown == nullptr ? if_absent(w, forms) : "";
   }
 
   /// @param newest the sibling in the reply, or null.
   std::string in_command(const write_record& w, const possible_forms& forms, const write_record* newest) const {
     if (&w != newest)
-      return is_there_for_sure(w, forms) && (newest == nullptr || newest->time < w.time) ? must_not_miss(*forms.known)
-                                                                                         : "";
+      return newest == nullptr || newest->time < w.time ? if_absent(w, forms) : "";
     for (auto j : w.replaced_by)
       if (is_known_(j))
         return must_not_miss(k_.writes[j]);

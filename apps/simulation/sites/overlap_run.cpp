@@ -215,6 +215,7 @@ private:
     auto due = promises_in(now_);
     std::vector<std::set<std::string>> wanted;
     auto held = disks();
+    wanted.reserve(now_.partitions.size());
     for (size_t i = 0; i < now_.partitions.size(); ++i)
       wanted.push_back(keys_of_owners(i, held, true));
     auto lasts = w_.cluster().vacate_after + seconds{5};

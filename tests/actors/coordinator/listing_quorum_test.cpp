@@ -13,7 +13,7 @@ TEST(ListingQuorum, CountsFallbacksForRButNotForPr) {
     auto served = std::make_shared<uint32_t>(0);
     key_query query;
     query.read_owners = pr;
-    for (; query.partition < c.cluster.partitions; ++query.partition)
+    for (; std::cmp_less(query.partition, c.cluster.partitions); ++query.partition)
       c.nodes[0].backend->list_keys(query, [served](const key_page& x) { *served += x.status == errc::ok ? 1 : 0; });
     c.run_for(std::chrono::seconds{6});
     return *served;

@@ -271,6 +271,7 @@ protected:
     port.sent.clear();
     ask(++reads_, client_request::kind::get);
     std::vector<node_id> asked;
+    asked.reserve(port.sent.size());
     for (const auto& [to, op] : port.sent)
       asked.push_back(to);
     auto began = now;

@@ -26,6 +26,7 @@ protected:
     others = std::move(clocks);
     agreed.resize(others.size());
     std::vector<node_id> ids;
+    ids.reserve(others.size());
     for (size_t i = 0; i < others.size(); ++i)
       ids.push_back(node_id{static_cast<uint32_t>(i + 1)});
     node.set_others(ids);

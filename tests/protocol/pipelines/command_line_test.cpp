@@ -60,6 +60,7 @@ protected:
   void run_oldest() {
     auto what = oldest_sent();
     std::vector<reply> all;
+    all.reserve(what.commands.size());
     for (const auto& args : what.commands)
       all.push_back(reply::bulk(args[1]));
     auto encoded = encode(what.transaction ? reply::array(all) : all.front());

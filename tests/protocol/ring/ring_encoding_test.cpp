@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 namespace crema::protocol::ring_encoding_test {

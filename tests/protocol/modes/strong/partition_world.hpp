@@ -431,6 +431,7 @@ private:
   }
   static std::vector<node_id> all_nodes() {
     std::vector<node_id> all;
+    all.reserve(nodes);
     for (uint32_t i = 0; i < nodes; ++i)
       all.push_back(node_id{i});
     return all;
