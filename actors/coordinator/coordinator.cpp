@@ -11,6 +11,7 @@
 #include "actors/link/batch_pieces.hpp"
 #include "actors/link/fast_path.hpp"
 #include "actors/loop/loop_actor.hpp"
+#include "actors/stateful.hpp"
 #include "base/large_buffer.hpp"
 #include "base/tunable.hpp"
 #include "protocol/convergent/object.hpp"
@@ -218,7 +219,7 @@ struct coordinator_state : request_port {
   }
   protocol::monotonic now() const { return self->clock().now().time_since_epoch(); }
 
-  caf::stateful_actor<coordinator_state, loop_actor>* self = nullptr;
+  stateful<coordinator_state, loop_actor>* self = nullptr;
   env_ptr env;
   protocol::ring_ptr ring;
   std::unique_ptr<request_table> table;
@@ -237,7 +238,7 @@ struct coordinator_state : request_port {
   bool reminder_pending = false;
   bool stopping = false;
 };
-using coordinator_self = caf::stateful_actor<coordinator_state, loop_actor>*;
+using coordinator_self = stateful<coordinator_state, loop_actor>*;
 
 namespace {
 

@@ -3,6 +3,7 @@
 #include "actors/gossiper/relay.hpp"
 #include "actors/gossiper/script_spread.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/stateful.hpp"
 #include "messages/sentinel_board.hpp"
 #include "protocol/link/failure_detector.hpp"
 
@@ -47,7 +48,7 @@ struct gossiper_state {
   std::unique_ptr<relay> relays;
   std::unique_ptr<script_spread> scripts;
 };
-using gossiper_self = caf::stateful_actor<gossiper_state>*;
+using gossiper_self = stateful<gossiper_state>*;
 
 namespace {
 

@@ -10,6 +10,7 @@
 #include "actors/handoff/stored_numbers.hpp"
 #include "actors/handoff/sync_points.hpp"
 #include "actors/handoff/sync_status.hpp"
+#include "actors/stateful.hpp"
 #include "protocol/planted.hpp"
 
 namespace crema {
@@ -298,8 +299,8 @@ void look_for_delays(handoff_state& st) {
     st.planner->gaps_may_fill();
 }
 
-caf::behavior handoff(caf::stateful_actor<handoff_state>* self, const env_ptr& env,
-                      std::vector<caf::actor> local_replicas, caf::actor root, handoff_memory memory) {
+caf::behavior handoff(stateful<handoff_state>* self, const env_ptr& env, std::vector<caf::actor> local_replicas,
+                      caf::actor root, handoff_memory memory) {
   auto& st = self->state;
   st.env = env;
   drop_unexpected(self, env);

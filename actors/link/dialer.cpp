@@ -3,6 +3,7 @@
 #include "actors/errors.hpp"
 #include "actors/link/connector.hpp"
 #include "actors/link/handshake.hpp"
+#include "actors/stateful.hpp"
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
 
@@ -44,7 +45,7 @@ struct dialer_state {
   std::shared_ptr<const std::atomic<uint64_t>> epoch; // Of this node.
   lanes_to_link lanes;
 };
-using dialer_self = caf::stateful_actor<dialer_state>*;
+using dialer_self = stateful<dialer_state>*;
 
 void dial(dialer_self self);
 

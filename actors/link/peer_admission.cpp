@@ -2,6 +2,7 @@
 
 #include "actors/errors.hpp"
 #include "actors/link/handshake.hpp"
+#include "actors/stateful.hpp"
 #include "messages/local.hpp"
 #include "messages/register.hpp"
 
@@ -16,7 +17,7 @@ struct peer_admission_state {
   caf::actor root;
   std::shared_ptr<pending_peers> pending;
 };
-using peer_admission_self = caf::stateful_actor<peer_admission_state>*;
+using peer_admission_self = stateful<peer_admission_state>*;
 
 caf::result<welcome> on_hello(peer_admission_self self, const hello& x, bool is_stranger) {
   auto from = self->current_sender() ? self->current_sender()->node() : caf::node_id{}; // The promise takes the sender.

@@ -69,7 +69,7 @@ private:
 };
 
 /// @param loop null: the scheduler runs it.
-/// @param start a function whose first parameter is a stateful_actor over loop_actor.
+/// @param start a function whose first parameter is a stateful<State, loop_actor>*.
 template <class Function, class... Ts>
 caf::actor spawn_on_loop(caf::actor_system& system, caf::execution_unit* loop, Function start, Ts&&... xs) {
   caf::actor_config cfg{loop};

@@ -3,6 +3,7 @@
 
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/stateful.hpp"
 #include "protocol/health/node_condition.hpp"
 #include "protocol/health/zone_lag.hpp"
 
@@ -89,7 +90,7 @@ struct node_state {
     return all;
   }
 };
-using node_self = caf::stateful_actor<node_state>*;
+using node_self = stateful<node_state>*;
 
 // node_hello.cpp: who may link with this node?
 caf::result<welcome> on_hello(node_self self, const hello& x);

@@ -2,6 +2,7 @@
 #include "actors/errors.hpp"
 #include "actors/link/fast_path.hpp"
 #include "actors/replica/replica_state.hpp"
+#include "actors/stateful.hpp"
 
 #include <fmt/format.h>
 
@@ -207,8 +208,7 @@ void adopt_ring(replica_self self, const protocol::ring_ptr& ring, const caf::ac
   self->send(st.ring_manager, ring_taken{ring->epoch});
 }
 
-caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, const env_ptr& env,
-                      const replica_options& options) {
+caf::behavior replica(stateful<replica_state, loop_actor>* self, const env_ptr& env, const replica_options& options) {
   auto& st = self->state;
   st.env = env;
   drop_unexpected(self, env);

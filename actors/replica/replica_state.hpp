@@ -11,6 +11,7 @@
 #include "actors/replica/replica_jobs.hpp"
 #include "actors/replica/replica_links.hpp"
 #include "actors/replica/shard.hpp"
+#include "actors/stateful.hpp"
 #include "base/tunable.hpp"
 
 #include <functional>
@@ -18,7 +19,7 @@
 namespace crema {
 
 struct replica_state;
-using replica_self = caf::stateful_actor<replica_state, loop_actor>*;
+using replica_self = stateful<replica_state, loop_actor>*;
 
 struct replica_state : private replica_jobs::host {
   using time_point = caf::actor_clock::time_point;

@@ -9,6 +9,7 @@
 #include "actors/ring_manager/role_proposals.hpp"
 #include "actors/ring_manager/size_survey.hpp"
 #include "actors/ring_manager/user_order_queue.hpp"
+#include "actors/stateful.hpp"
 #include "protocol/agreement/patched_record.hpp"
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/ring_gossip.hpp"
@@ -103,7 +104,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   bool is_idle() const { return !agreed->busy() && publisher.has_published(newest); }
   bool found_no_majority_just_now() const { return orders.lacked_majority_within(std::chrono::seconds{1}, now()); }
 
-  caf::stateful_actor<ring_manager_state>* self = nullptr;
+  stateful<ring_manager_state>* self = nullptr;
   env_ptr env;
   caf::actor gossiper, root;
 
@@ -138,7 +139,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   std::optional<turn_timer> first_copysets; ///< Set from the founding until the cluster has copysets or needs none.
   turn_timer next_step;                     ///< Runs while the next step of a topology change is due.
 };
-using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
+using ring_manager_self = stateful<ring_manager_state>*;
 
 // ring_manager.cpp: the agreement, and the steps of a topology change.
 

@@ -203,6 +203,9 @@ def check_actors(root, source):
         if target.startswith("actors/") and actors_folder(target) not in allowed:
             yield include.line, (f"{target} does not come earlier in the order of the actors' folders: "
                                  + " < ".join(", ".join(row) for row in ACTORS_ORDER))
+    for number, line in enumerate(source.code, 1):
+        if "stateful_actor<" in line and source.path != "actors/stateful.hpp":
+            yield number, "use stateful<> of actors/stateful.hpp: CAF would write the actor's pointer into the state's first member"
     if own in (*FIVE_ACTORS, "modes", "node", "."):
         for number, line in enumerate(source.code, 1):
             if LOCK.search(line):

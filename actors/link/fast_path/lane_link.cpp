@@ -19,6 +19,7 @@
 #include "actors/link/fast_path/direct_transport.hpp"
 #include "actors/link/fast_path/lane_socket.hpp"
 #include "actors/loop/loop_actor.hpp"
+#include "actors/stateful.hpp"
 #include "messages/local.hpp"
 #include "messages/register.hpp"
 
@@ -46,7 +47,7 @@ struct lane_link_state {
   std::optional<lane_socket> socket;
   bool stands = false;
 };
-using lane_link_self = caf::stateful_actor<lane_link_state, loop_actor>*;
+using lane_link_self = stateful<lane_link_state, loop_actor>*;
 
 struct lane_attempt {
   node_id peer{};

@@ -2,6 +2,7 @@
 #include "actors/link/fast_path.hpp"
 
 #include "actors/loop/links_loop.hpp"
+#include "actors/stateful.hpp"
 #include "messages/register.hpp"
 #include "tests/actors/link/linked_host.hpp"
 
@@ -13,7 +14,7 @@ namespace crema::test::direct_transport_test {
 namespace {
 
 struct nothing {};
-using on_loop = caf::stateful_actor<nothing, loop_actor>*;
+using on_loop = stateful<nothing, loop_actor>*;
 
 constexpr uint64_t batches = 3000;
 

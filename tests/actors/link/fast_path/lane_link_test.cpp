@@ -1,6 +1,7 @@
 // Two processes of several lanes, each of them a CAF of its own in this one.
 #include "actors/link/fast_path.hpp"
 
+#include "actors/stateful.hpp"
 #include "messages/register.hpp"
 #include "tests/actors/link/linked_host.hpp"
 
@@ -15,7 +16,7 @@ constexpr uint64_t batches_under_way = 200, batches_of_a_round = 2000;
 struct counts {
   uint64_t sent = 0, heard = 0, left = batches_of_a_round;
 };
-using on_lane = caf::stateful_actor<counts, loop_actor>*;
+using on_lane = stateful<counts, loop_actor>*;
 
 std::string filling(uint64_t number) {
   size_t size = number % 1000 == 0 ? 5'000'000 : number % 5 * 7001;
