@@ -52,3 +52,6 @@ int stat(const char* path, struct stat* out) {
   char fault[32];
   return fault_of(path, fault) && strcmp(fault, "stat") == 0 ? (errno = ESTALE, -1) : fstatat(AT_FDCWD, path, out, 0);
 }
+
+// A C++ library that was built for a glibc before 2.33 calls this one.
+int __xstat(int version, const char* path, struct stat* out) { return (void)version, stat(path, out); }
