@@ -134,7 +134,10 @@ void attempt_execution::fail_with(outcome done) {
 reply attempt_execution::run_command(const arguments& args, keyspace& keys) {
   needs_values_ = needs_values(args);
   try {
-    return execution::run_command(args, keys);
+    auto told = execution::run_command(args, keys);
+    if (told.what == reply::kind::error && attempt_.pace.is_guessing() && script_call_of(args.front()))
+      attempt_.pace.on_failed_guess();
+    return told;
   } catch (const commands::run_interrupted&) {
     if (!attempt_.pace.take_guess())
       throw;
@@ -226,12 +229,14 @@ std::optional<entry> attempt_execution::read(const std::string& key) {
     if (!attempt_.pace.take_guess())
       throw commands::run_interrupted{};
     const auto* remembered = attempt_.recent != nullptr ? attempt_.recent->find(key) : nullptr;
-    return remembered != nullptr ? remembered->holds : std::nullopt;
+    return remembered != nullptr ? remembered->holds : similar_.like(key);
   }
   attempt_.pace.on_read();
   const auto& holds = *found;
   if (holds)
     note_deadlines(*holds);
+  if (attempt_.pace.guesses_values())
+    similar_.add(key, holds);
   return holds;
 }
 

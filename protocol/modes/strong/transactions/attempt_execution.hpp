@@ -12,6 +12,7 @@
 #include "protocol/modes/strong/transactions/bucket_listing.hpp"
 #include "protocol/modes/strong/transactions/fetched_records.hpp"
 #include "protocol/modes/strong/transactions/run_pace.hpp"
+#include "protocol/modes/strong/transactions/similar_records.hpp"
 
 namespace crema::protocol::strong {
 
@@ -103,6 +104,7 @@ private:
   key_changes changes_;
   std::optional<keyspace> leader_keys_;
   bucket_listing listing_;
+  similar_records similar_;
   std::map<partition_id, commands::free_space> usable_; // Of the partitions to which commands have added data.
   std::set<partition_id> budgeted_;                     // Those that have to be within their budgets.
   size_t listed_keys_left_ = SIZE_MAX;

@@ -4,6 +4,9 @@
 // A run first *guesses*: it takes a missing key for absent, and goes on to find more keys, which are all fetched in one
 // round trip. Its result is thrown away. That fails if each key depends on the last. So after some runs that have not
 // doubled their reads, a run is *suspended* until the record arrives. It still guesses now and then.
+//
+// A script that fails on an absent key would find only one key in each run. Its next runs guess that a key holds what a
+// similar one holds, for as long as that doubles their reads.
 #pragma once
 
 #include "base/tunable.hpp"
@@ -20,15 +23,19 @@ public:
     auto has_doubled = reads_ >= 2 * reads_before_;
     slow_runs_ += has_doubled ? 0 : 1;
     key_waits_left_ = has_doubled && guesses_ > waits_min ? 0 : waits_min + reads_ / reads_per_wait;
+    if (guesses_values() && ++runs_with_values_ > 2 && !has_doubled) // The first two runs do not show the effect yet.
+      guessed_ = guess::absence_for_good;
     reads_before_ = reads_;
     further_commands_ = std::max<size_t>(commands, 1) - 1;
     reads_ = guesses_ = idle_steps_ = 0;
   }
   /// A run that took long is not repeated as often.
   void on_long_run() { slow_runs_ += slow_runs_allowed() / 2; }
+  void on_failed_guess() { guessed_ = std::max(guessed_, guess::values); }
   void on_read(size_t count = 1) { reads_ += is_guessing() ? 0 : count; }
 
   bool is_guessing() const { return guesses_ > 0; }
+  bool guesses_values() const { return guessed_ == guess::values; }
   bool may_wait() const { return !is_guessing() && slow_runs_ >= slow_runs_allowed(); }
   bool take_key_wait() {
     if (!may_wait() || key_waits_left_ == 0)
@@ -50,12 +57,15 @@ public:
   }
 
 private:
+  enum class guess { absence, values, absence_for_good };
+
   static constexpr tunable<size_t> slow_runs_max{12, 0, 2}, guesses_min{64, 1, 3};
 
   /// Pipelines and groups cannot be suspended. They are split instead, which costs more than some further runs.
   size_t slow_runs_allowed() const { return slow_runs_max() * (further_commands_ > 0 ? 3 : 1); }
 
-  size_t slow_runs_ = 0, reads_before_ = 0, further_commands_ = 0;
+  guess guessed_ = guess::absence;
+  size_t runs_with_values_ = 0, slow_runs_ = 0, reads_before_ = 0, further_commands_ = 0;
   size_t reads_ = 0, guesses_ = 0, idle_steps_ = 0, key_waits_left_ = 0; // Of the present run.
 };
 

@@ -171,6 +171,23 @@ TEST_F(HomeAttempts, IndependentUndeclaredKeysAreFetchedTogether) {
   EXPECT_EQ(ask({"dbsize"}), "5000");
 }
 
+TEST_F(HomeAttempts, AScriptThatFailsOnAnAbsentKeyAlsoFetchesItsKeysTogether) {
+  eval(
+      R"(for i = 1, 1500 do redis.call('mset', 'item:' .. i .. ':stock', 2, 'item:' .. i .. ':about', '{"price":3}') end)");
+  rounds = 0;
+  EXPECT_EQ(eval("local sum = 0 for i = 1, 1500 do sum = sum + redis.call('get', 'item:' .. i .. ':stock') * "
+                 "cjson.decode(redis.call('get', 'item:' .. i .. ':about')).price end return sum"),
+            "9000");
+  EXPECT_LT(rounds, 30U);
+}
+
+TEST_F(HomeAttempts, AGuessedValueDoesNotHideAnAbsentKey) {
+  eval("for i = 1, 500 do redis.call('set', 'k' .. i, 1) end redis.call('del', 'k400')");
+  auto told = eval("for i = 1, 500 do redis.call('set', 'copy' .. i, redis.call('get', 'k' .. i) + 1) end");
+  EXPECT_TRUE(told.contains("arithmetic")) << told;
+  EXPECT_EQ(ask({"mget", "copy399", "copy400", "copy401"}), "2 nil nil");
+}
+
 TEST_F(HomeAttempts, AChainOfKeysCostsLinearWork) {
   eval("for i = 1, 1200 do redis.call('set', 'k' .. i, i + 1) end");
   auto work_for = [this](int length) {
