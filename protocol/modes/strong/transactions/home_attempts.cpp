@@ -365,8 +365,11 @@ std::optional<execution::outcome> home_attempts::decide(request_state& state, co
   if (attempt.has_failed() && halve_group(x.id)) // One member may be the cause.
     return std::nullopt;
   execution::outcome done;
-  if (!attempt.error.empty()) {
-    done.told = x.what.together ? reply{} : reply::error(attempt.error);
+  if (attempt.has_failed() && x.what.together) {
+    done.told =
+        {}; // The connection sends the commands in smaller batches, so only those that are the cause fail or wait.
+  } else if (!attempt.error.empty()) {
+    done.told = reply::error(attempt.error);
   } else if (!attempt.refusal.empty()) {
     done.refusal = std::move(attempt.refusal);
   } else if (changes && !driver_.commit(id)) {

@@ -82,10 +82,12 @@ public:
   /// Sends a command to the primary. @param number repeats an earlier request.
   /// @returns the text or the number of the reply, "nil", "refused: …", or "no answer".
   std::string ask(arguments command, std::optional<uint64_t> number = {}) {
+    return submit({{std::move(command)}, false, {}}, number);
+  }
+  std::string submit(request what, std::optional<uint64_t> number = {}) {
     auto id = number ? *number : ++last_request;
     at(roles_.primary)
-        .requests.run((*this)[roles_.primary], {{0, id, roles_.primary}, {1, id}, {{std::move(command)}, false, {}}},
-                      wall, now_);
+        .requests.run((*this)[roles_.primary], {{0, id, roles_.primary}, {1, id}, std::move(what)}, wall, now_);
     flush(roles_.primary);
     deliver();
     return answer_to(id);

@@ -304,6 +304,16 @@ TEST_F(TwoPhaseCommit, AParticipantWithTooFewCopiesRefuses) {
   EXPECT_EQ(other.ask({"get", "a"}), "old");
 }
 
+TEST_F(TwoPhaseCommit, APipelineThatReadsAPartitionWithTooFewCopiesIsHandedBackAtOnce) {
+  other.min_in_sync = 2;
+  other.name(first, {first});
+  pass_seconds(1);
+  home.submit({{{"set", "b", "new"}, {"get", "a"}, {"set", "c", "new"}}, true, {}, true});
+  exchange();
+  EXPECT_EQ(last_answer(home), "nil"); // A refusal would be sent again until the deadline.
+  EXPECT_EQ(home.ask({"exists", "b", "c"}), "0");
+}
+
 TEST(TransactionRecords, AStoredPrepareHidesItsKeysUntilItsRemovalIsWrittenAndNeedsASync) {
   memory_log_store store;
   auto name = transaction_record_name(0);
