@@ -108,7 +108,9 @@ private:
     return {to_words(shard_bucket{target_.name}) + ": " + ring_.find(worst)->name + " needs about " + share +
             " for its share of a second copy, its disk " +
             (room_of(worst) == 0 ? "is nearly full" : "has room for " + bytes_in_words(room_of(worst))) +
-            ", and the other nodes that are up cannot take that share (allowed: " + steps + ")"};
+            ", and the other nodes that are up cannot take that share. Room is the free space beyond twice the reserve "
+            "of a disk, or beyond a tenth of its data (allowed: " +
+            steps + ")"};
   }
 
   std::vector<std::string> warnings_about(const kept_rows& kept) const {

@@ -58,7 +58,9 @@ void copy_source::on_answer(const copy_answer& x) {
   if (!shard.in_flight || x.number != shard.batches)
     return;
   if (!x.counts)
-    return give_up(sharding_step::kind::fail, "a disk has no room for the second copy (`crema ctl status` names it)");
+    return give_up(sharding_step::kind::fail,
+                   "a disk has no room for partition " + std::to_string(x.from.partition) +
+                       " of the second copy: add disk space or nodes, and shard the db again");
   shard.counts = *x.counts;
   shard.answered = x.number;
   weight_in_flight_ -= shard.in_flight->weight;
