@@ -21,6 +21,8 @@ if(CAF_FOUND AND NOT TARGET CAF::core)
       INTERFACE_INCLUDE_DIRECTORIES ${CAF_INCLUDE_DIR})
   endforeach()
   set_property(TARGET CAF::core PROPERTY INTERFACE_LINK_LIBRARIES Threads::Threads)
+  # Without optimization libstdc++ asserts, and CAF dereferences a null pointer to the empty arguments of an actor.
+  set_property(TARGET CAF::core PROPERTY INTERFACE_COMPILE_DEFINITIONS _GLIBCXX_NO_ASSERTIONS)
   set_property(TARGET CAF::io PROPERTY INTERFACE_LINK_LIBRARIES CAF::core)
   set_property(TARGET CAF::openssl PROPERTY INTERFACE_LINK_LIBRARIES CAF::io)
 endif()
