@@ -43,7 +43,8 @@ size_t size_in(const nlohmann::json& tree, const char* name) {
 
 uint64_t number_in(const nlohmann::json& tree, const char* name) {
   const auto& found = field_in(tree, name);
-  return found.is_number_unsigned() ? found.get<uint64_t>() : 0;
+  auto is_whole = found.is_number_unsigned() || (found.is_number_integer() && found.get<int64_t>() >= 0);
+  return is_whole ? found.get<uint64_t>() : 0;
 }
 
 } // namespace crema::config
