@@ -171,6 +171,8 @@ class SelfRepair(RepairCase):
                 [file] = [x for x in data_of(node).glob("db/*.sst") if node.doomed in x.read_bytes()]
                 file.unlink()
                 node.start()
+            for node in cluster:  # A read needs two replicas, so the first node to be repaired cannot serve alone.
+                self.wait_repaired(node, dbs=())
             for node in cluster:
                 self.wait_repaired(node, dbs=dbs, values=values)
             self.assertIn("Acknowledged writes may be lost in", "".join(node.log_text() for node in cluster))
