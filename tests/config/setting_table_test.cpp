@@ -21,7 +21,9 @@ TEST(SettingTable, EachSettingIsParsedStoredAndPrinted) {
                       {"maxmemory", 1000},
                       {"maxmemory_policy", "allkeys-lru"},
                       {"pr", 1},
-                      {"pw", 2}};
+                      {"pw", 2},
+                      {"keep_changes_s", 60},
+                      {"keep_changes_bytes", 100'000'000}};
   protocol::for_each_setting(protocol::scope::all, [&](const auto& row) {
     SCOPED_TRACE(row.name);
     const auto& value = examples.at(row.name);

@@ -380,7 +380,7 @@ std::string example_of(std::string path) {
   for (auto [name, value] : {std::pair{"{bucket}", "default"}, std::pair{"{key}", "x"}})
     if (auto at = path.find(name); at != std::string::npos)
       path.replace(at, std::string(name).size(), value);
-  return path;
+  return path.ends_with("/replicas") ? path + "?key=x" : path;
 }
 
 TEST_F(HttpData, EveryPathThatIsNotForEverybodyLooksAtTheUser) {
@@ -394,13 +394,15 @@ TEST_F(HttpData, EveryPathThatIsNotForEverybodyLooksAtTheUser) {
   const std::string wrong = "Authorization: Basic Onk=\r\n";                          // :y
   const std::string without_rights = "Authorization: Basic bm9ib2R5OnNlY3JldA==\r\n"; // nobody:secret
   const std::set<std::string> shows_no_data{"/", "/buckets"}; // Which lists what the user may use.
+  // The key is absent, the range has no prefix, the feed is off, and this backend has no replicas.
+  const std::map<http::page, int> admitted{
+      {http::page::key, 404}, {http::page::range, 400}, {http::page::changes, 400}, {http::page::replicas, 503}};
   for (const auto& r : http::all_routes()) {
     auto path = example_of(std::string{r.path});
     EXPECT_EQ(ask("GET", path).status, r.open ? 200 : 401) << path;
     EXPECT_EQ(ask("GET", path, "", wrong).status, r.open ? 200 : 401) << path;
     EXPECT_EQ(ask("GET", path, "", without_rights).status, r.open || shows_no_data.contains(path) ? 200 : 403) << path;
-    auto admitted = r.what == http::page::key ? 404 : r.what == http::page::range ? 400 : 200; // It has no prefix.
-    EXPECT_EQ(ask("GET", path, "", right).status, admitted) << path;
+    EXPECT_EQ(ask("GET", path, "", right).status, value_or(admitted, r.what, 200)) << path;
   }
   for (const auto* method : {"PUT", "DELETE"}) {
     EXPECT_EQ(ask(method, "/buckets/default/keys/x").status, 401) << method;
