@@ -56,6 +56,20 @@ TEST_P(RenewalCheckers, AcceptAValueThatLivesUntilItsLastDeadline) {
   EXPECT_EQ(finding(), "");
 }
 
+TEST_P(RenewalCheckers, TellTwoRenewalsWithOneTimeApart) {
+  add(getex(2, 9000, 5000));
+  auto between = read_at(5500, {2}, clock({1, 2}));
+  add(getex(3, 12'000, 5500));
+  if (auto& delta = writes.at({vnode(GetParam()), {7, 3}}).delta; GetParam() == 0) {
+    auto x = protocol::decode_lww(delta).value();
+    x.time = from_micros(1'000'002);
+    delta = protocol::encode_lww(x);
+  }
+  add(std::move(between));
+  add(read_at(5500, {3}, clock({1, 2, 3})));
+  EXPECT_EQ(finding(), "");
+}
+
 TEST_P(RenewalCheckers, FindARenewalThatMissesALiveValue) {
   add(getex(2, 9000, 5000));
   add(getex(0, 12'000, 7000));

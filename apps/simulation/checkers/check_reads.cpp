@@ -25,9 +25,11 @@ public:
   void run(const writes_by_value& by_value) {
     for (const auto& v : read_.values) {
       auto [first, end] = by_value.equal_range(v.value);
-      auto found = std::find_if(first, end, [&](const auto& x) { return k_.writes[x.second].time == v.time; });
-      if (found == end)
-        found = first;
+      // Two nodes can give their amendments of one value the same time.
+      auto found = std::ranges::max_element(first, end, {}, [&](const auto& x) {
+        const auto& w = k_.writes[x.second];
+        return std::tuple{w.time == v.time, w.expires_at == v.expires_at, w.at <= read_.completed};
+      });
       if (first == end || k_.writes[found->second].at > read_.completed)
         return report("nothing invented", fmt::format("it returned {}, which nobody had written", write_name(v.value)));
       const auto& w = k_.writes[found->second];
