@@ -42,7 +42,8 @@ private:
     if (!how_.takes_recent_writes)
       rescue_logged_keys(x, range);
     auto keeps_records = !has_other_copy(x, bucket, place, range, false);
-    auto may_overlap = how_.overlaps && !how_.takes_recent_writes && !bucket.is_convergent();
+    auto may_overlap = how_.overlaps && !how_.takes_recent_writes && !bucket.is_convergent() &&
+                       (bucket.conflict == conflict_rule::lww || all_owners_have_trimmed_dots(x, bucket));
     if (range.empty() || (keeps_records && !(may_overlap && has_other_copy(x, bucket, place, range, true))))
       return false;
     w_.trace(fmt::format("{} loses a block of bucket {} place {}{}", w_.cluster().nodes[node_].name, place.bucket,
@@ -101,6 +102,16 @@ private:
       return record != records.end() && record->second.state == protocol::vnode_state::complete &&
              (may_be_damaged || record->second.losses.records.common_with(points).empty()) &&
              (bucket.has_primaries() || (clock != clocks.end() && clock->second.covers(records_[x.id].trimmed)));
+    });
+  }
+
+  /// A record in doubt cannot prove that it has replaced a sibling which an outdated owner still holds. Nothing else
+  /// can once the write has left the log, so that sibling returns, and the repair reports the range
+  /// (docs/internals/damage.md).
+  bool all_owners_have_trimmed_dots(const stored_vnode& x, const protocol::bucket& bucket) {
+    return all_of(w_.newest_ring().owners_of(x.id.partition, bucket), [&](node_id id) {
+      const auto* clock = find_value(disk_of(w_.index_of(id)).clocks, x.id);
+      return clock == nullptr || clock->covers(records_[x.id].trimmed);
     });
   }
 
