@@ -344,8 +344,10 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         s.relays->on_heartbeat(h);
       },
       [self](const lease_note& x) {
-        if (self->state.env->speaks.include(x.version))
-          self->state.leases->on_note(x);
+        if (!self->state.env->speaks.include(x.version))
+          return;
+        if (auto lapse = self->state.leases->on_note(x); lapse.count() > 0)
+          self->state.paces->on_lapse(x.from, lapse, now(self));
       },
       [self](const publication& x) {
         const auto& s = self->state;

@@ -55,9 +55,10 @@ void lease_keeper::forget_callers(lease_instant now) {
   }
 }
 
-void lease_keeper::on_note(const lease_note& note) {
+std::chrono::nanoseconds lease_keeper::on_note(const lease_note& note) {
+  std::chrono::nanoseconds lapse{};
   if (!takes_part())
-    return;
+    return lapse;
   auto now = env_->own_time();
   if (note.what == lease_note::kind::lease_request) {
     callers_[note.from] = {note.epoch, now};
@@ -69,18 +70,19 @@ void lease_keeper::on_note(const lease_note& note) {
     if (note.what == lease_note::kind::lease_request)
       return x.on_lease_request(note.from, note.epoch, now, std::chrono::milliseconds{note.lease_ms});
     if (note.what == lease_note::kind::answer)
-      x.on_answer(note.from, lease_instant{std::chrono::nanoseconds{note.sent}}, now);
+      lapse = x.on_answer(note.from, lease_instant{std::chrono::nanoseconds{note.sent}}, now);
     else
       x.on_fencing_vote(note.from, note.against, note.epoch, now);
     return node_leases::response::silence;
   });
   if (response != node_leases::response::answer)
-    return; // Who does not know the newest epoch hears of it by heartbeats.
+    return lapse; // A node with an older epoch hears of the newest one by heartbeats.
   lease_note answer;
   answer.what = lease_note::kind::answer;
   answer.epoch = ring_->epoch;
   answer.sent = note.sent;
   out_.send(note.from, answer);
+  return lapse;
 }
 
 void lease_keeper::on_linked(node_id node, uint16_t version) {

@@ -24,7 +24,8 @@ public:
 
   /// @returns whether on_time() is to be called from now on, every interval(), until it returns false.
   bool on_ring(protocol::ring_ptr ring);
-  void on_note(const lease_note& note);
+  /// @returns the result of node_leases::on_answer(), or zero for another note.
+  std::chrono::nanoseconds on_note(const lease_note& note);
   void on_linked(node_id node, uint16_t version);
   void on_unlinked(node_id node);
   /// Half the time between two lease requests.

@@ -66,6 +66,15 @@ void pace_keeper::on_tick(monotonic now) {
   measure_backlogs(now);
   late_ = judge_.late_peers(now);
   probes_ = narrow_.on_tick(judge_.heard_voters(now), late_, judge_.peers_needed(), now);
+  update_verdicts(now);
+}
+
+void pace_keeper::on_lapse(node_id node, monotonic length, monotonic now) {
+  judge_.on_lapse(node, length, now);
+  update_verdicts(now);
+}
+
+void pace_keeper::update_verdicts(monotonic now) {
   auto may_be_narrow = judge_.peers_needed() > 0 && narrow_.all_may_be_narrow();
   judge_.set_limits(limits());
   if (auto before = std::exchange(verdicts_, judge_.on_tick(now, may_be_narrow)); !before.empty() || !verdicts_.empty())

@@ -21,6 +21,8 @@ public:
   void on_unlinked(node_id node) { judge_.on_unlinked(node); }
   /// @returns false if the heartbeat must not count as a sign of life.
   bool on_heartbeat(const heartbeat& h, monotonic now);
+  /// Judges at once, because the peer would rejoin its partitions before the next tick.
+  void on_lapse(node_id node, monotonic length, monotonic now);
   /// @param now the time in the heartbeats that follow.
   void on_tick(monotonic now);
   /// Adds this class's fields to a heartbeat for `node`.
@@ -38,6 +40,7 @@ private:
   const verdict& verdict_on(node_id node) const;
   protocol::slow_peers::limits limits() const;
   void measure_backlogs(monotonic now);
+  void update_verdicts(monotonic now);
   void tell_verdicts(const std::map<node_id, verdict>& before, monotonic now);
 
   env_ptr env_;

@@ -103,10 +103,18 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
   if (x.leaves_verdict && !p.slow.persists() && !(p.paused_at && now < *p.paused_at + pause_remembered))
     p.cause = "the link is congested";
   auto is_new_silence = p.delay > limit * 3 / 2 && delay_before <= limit * 3 / 2;
-  if ((is_new_silence || (late && p.trial.lasts(now))) && majority_delay(now))
-    p.trial.on_silence(now);
+  if (is_new_silence || (late && p.trial.lasts(now)))
+    note_silence(p, p.delay, now);
   return !verdict{p.pace, peer_pace{x.note.verdict}}.is_down() &&
          (x.round_trip <= limits_.down || !majority_delay(now));
+}
+
+void slow_peers::note_silence(peer& p, monotonic length, monotonic now) {
+  auto is_noted = p.silence_noted_at && now - length < *p.silence_noted_at;
+  if ((is_noted && !p.trial.lasts(now)) || !majority_delay(now))
+    return;
+  p.silence_noted_at = now;
+  p.trial.on_silence(now);
 }
 
 std::set<node_id> slow_peers::heard_voters(monotonic now) const {

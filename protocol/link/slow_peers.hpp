@@ -67,7 +67,9 @@ public:
   void on_unlinked(node_id node);
   /// @returns false if the heartbeat must not count as a sign of life.
   bool on_heartbeat(node_id node, const sample& x, monotonic now);
-  /// Called once per interval. @returns the verdicts on the peers that are not simply quick.
+  /// Called when the peer grants a lease again after it has lapsed. Heartbeats are too rare to show each such silence.
+  void on_lapse(node_id node, monotonic length, monotonic now) { note_silence(peers_[node], length, now); }
+  /// Called at least once per interval. @returns the verdicts on the peers that are not simply quick.
   /// @param may_be_narrow from narrow_links. This node then lets the peer give its verdict first.
   std::map<node_id, verdict> on_tick(monotonic now, bool may_be_narrow = false);
 
@@ -87,6 +89,7 @@ private:
     monotonic delay{}, late_delay{}; // The delay of the last heartbeat, and of the last late one.
     monotonic lag{};                 // The last delay between a third of the limit and the limit.
     std::optional<monotonic> late_at, stayed_late_at;
+    std::optional<monotonic> silence_noted_at;
     std::optional<monotonic> paused_at; // When its process was last seen to stall.
     monotonic lag_reported_until{};
     monotonic down_until{}; // Until then, the peer counts as down if it is slow.
@@ -109,6 +112,8 @@ private:
   /// Puts into words why the last heartbeat was late.
   /// @param gap the time since the heartbeat before it arrived. @param sending_gap the same for its departure.
   void name_cause(peer& p, monotonic gap, monotonic sending_gap) const;
+  /// Counts a silence towards probation, once, although heartbeats and leases may both show it.
+  void note_silence(peer& p, monotonic length, monotonic now);
   /// Updates the pace of the peer. @param is_steady the majority suffices for a verdict that stands.
   /// @param doubts_self this node may be the slow one, so the peer gives its verdict first.
   void judge(peer& p, std::optional<monotonic> majority, bool is_steady, bool doubts_self, monotonic now) const;

@@ -42,9 +42,13 @@ bool node_leases::lease_request_is_due(lease_instant now) {
   return true;
 }
 
-void node_leases::on_answer(node_id from, lease_instant sent, lease_instant now) {
+std::chrono::nanoseconds node_leases::on_answer(node_id from, lease_instant sent, lease_instant now) {
   auto& answered = of(from).answered;
-  answered = std::max(answered.value_or(sent), planted(bug::lease_from_answer) ? now : sent);
+  auto before = answered.value_or(sent);
+  auto was_awaited = answered && before < sent && sent <= before + times_.lease; // Else this node had stopped asking.
+  auto lapse = was_awaited && has_lapsed(from, before, now) ? now - before : std::chrono::nanoseconds{};
+  answered = std::max(before, planted(bug::lease_from_answer) ? now : sent);
+  return lapse;
 }
 
 bool node_leases::may_count_on(node_id node, lease_instant now) const {

@@ -105,7 +105,8 @@ public:
   /// True once per lease_times::lease_request(). The caller then sends the time and its epoch to its partners.
   bool lease_request_is_due(lease_instant now);
   /// @param sent the time in the lease request that is answered.
-  void on_answer(node_id from, lease_instant sent, lease_instant now);
+  /// @returns for how long the node has left the requests unanswered, if that has made it lapse. Otherwise zero.
+  std::chrono::nanoseconds on_answer(node_id from, lease_instant sent, lease_instant now);
   bool may_count_on(node_id node, lease_instant now) const override;
   bool has_lapsed(node_id node, lease_instant since, lease_instant now) const override;
 

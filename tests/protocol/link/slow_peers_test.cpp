@@ -98,6 +98,24 @@ TEST_F(SlowPeers, OnlyRepeatedSilencesLeadToProbation) {
   }
 }
 
+TEST_F(SlowPeers, RepeatedLapsesLeadToProbationAlthoughAllHeartbeatsAreOnTime) {
+  for (auto expected : {peer_pace::quick, peer_pace::quick, peer_pace::probation}) {
+    run(2s, 1ms, 1ms);
+    judge.on_lapse(c, 800ms, now);
+    EXPECT_EQ(judge.on_tick(now)[c].pace, expected);
+  }
+}
+
+TEST_F(SlowPeers, ASilenceThatHeartbeatsAndLeasesBothShowCountsOnce) {
+  run(1s, 1ms, 1ms);
+  for (auto expected : {peer_pace::quick, peer_pace::quick, peer_pace::probation}) {
+    run(10s, 1ms, silent);
+    run(250ms, 1ms, 1ms);
+    judge.on_lapse(c, 10s, now);
+    EXPECT_EQ(run(3s, 1ms, 1ms), expected);
+  }
+}
+
 TEST_F(SlowPeers, RelapsesLengthenTheProbationUpToALimitAndAreForgotten) {
   for (auto expected : {8s, 16s, 32s, 64s, 64s}) {
     run(5s, 1ms, 520ms);

@@ -30,6 +30,14 @@ TEST(StrongLeases, CountFromWhenTheLeaseRequestWasSent) {
   EXPECT_TRUE(x.may_count_on(a, at(5000ms))) << "a node can count on itself";
 }
 
+TEST(StrongLeases, AnAnswerReportsTheLapseThatItEnds) {
+  node_leases x{a, {}, 1, at(0ms)};
+  EXPECT_EQ(x.on_answer(b, at(5000ms), at(5001ms)), 0ms);
+  EXPECT_EQ(x.on_answer(b, at(5300ms), at(6400ms)), 0ms);
+  EXPECT_EQ(x.on_answer(b, at(5600ms), at(7000ms)), 1700ms);
+  EXPECT_EQ(x.on_answer(b, at(60'000ms), at(60'001ms)), 0ms) << "no lease was asked for meanwhile";
+}
+
 // Else a node that has lost its disk since becomes the primary (`crema sim --seed 44`).
 TEST(StrongLeases, AWordIsVoidWhenItIsNotRepeated) {
   node_leases x{a, {}, 1, at(0ms)};
