@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
+#include "base/text.hpp"
 #include "protocol/convergent/large/stored_key.hpp"
 
 #include <fmt/format.h>
@@ -26,6 +27,20 @@ std::string shown_state(const change& x, uint64_t now_ms) {
   for (const auto& words : x.commands)
     text += fmt::format("; {}", fmt::join(words, " "));
   return text;
+}
+
+/// "[a, -b] (end; 0: 2.17)": the keys, deleted ones with a minus, and for strong partitions their places in the logs.
+std::string in_words(const protocol::feed_result& found) {
+  if (found.failed)
+    return "an error: " + found.failed->text;
+  auto keys = joined(found.changes, ", ", [](const change& x) {
+    return x.what == change::kind::flush ? "a flush" : (x.what == change::kind::gone ? "-" : "") + x.key;
+  });
+  std::string places;
+  for (size_t i = 0; i < found.cursor.partitions.size(); ++i)
+    if (auto at = found.cursor.partitions[i].log.after; at.index != 0)
+      places += fmt::format("; {}: {}.{}", i, at.term, at.index);
+  return fmt::format("[{}] ({}{})", keys, word_of(found.reached), places);
 }
 
 /// The keys of one partition, from the disk of its primary or of an owner.
@@ -115,6 +130,8 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
   // A repeated call cannot know of a write that only the forgotten reply has shown, and that is then lost.
   auto is_forgotten = !hurries_ && !c.cursor.empty() && bucket_of(c) != nullptr && bucket_of(c)->has_primaries() &&
                       bucket_of(c)->durability == durability::fsync && random_.one_in(20);
+  w_.trace(fmt::format("the consumer of {} gets {} through n{}{}", c.bucket, in_words(found), c.node + 1,
+                       is_forgotten ? ", and forgets the cursor" : ""));
   if (!found.failed && !is_forgotten) {
     c.cursor = found.cursor.text();
     for (; !c.calls.empty() && c.calls.front().first <= found.complete_ms; c.calls.pop_front())
