@@ -73,8 +73,10 @@ void partition::on_ring(const partition_place& place, lease_instant now) {
 void partition::keep_changes(const change_limits& limits, lease_instant now) {
   parts_.settings.changes = limits.is_on() ? limits : change_limits{};
   parts_.copy.set_kept_for_feed(limits.is_on());
-  if (limits.is_on() && parts_.ends.is_due(now, limits.time) && parts_.ends.expired() != copy().last())
-    parts_.ends.note(now, copy().last());
+  auto end = primary_ ? primary_->leader().committed() : copy().last(); // No consumer can read an entry before that.
+  auto noted = parts_.ends.empty() ? parts_.ends.expired() : parts_.ends.newest();
+  if (limits.is_on() && parts_.ends.is_due(now, limits.time) && noted < end)
+    parts_.ends.note(now, end);
   parts_.ends.age(now, limits.time);
 }
 
