@@ -29,8 +29,8 @@ failure too_old(feed_loss why) {
 
 feed_call::feed_call(feed_query query, bool is_strong)
     : is_strong_(is_strong), begins_now_(query.begins_now),
-      is_first_(none_of(query.cursor.partitions, [](const auto& x) { return x.is_placed; })), keys_left_(query.count),
-      parts_(query.cursor.partitions.size()) {
+      is_first_(!query.cursor.is_issued && none_of(query.cursor.partitions, [](const auto& x) { return x.is_placed; })),
+      keys_left_(query.count), parts_(query.cursor.partitions.size()) {
   result_.cursor = std::move(query.cursor);
   result_.now_ms = query.now_ms;
 }

@@ -145,6 +145,7 @@ result<feed_cursor> feed_cursor::parse(std::string_view text) {
   auto x = decode(in);
   if (!in.finished())
     return fail("it is malformed");
+  x.is_issued = true;
   return x;
 }
 

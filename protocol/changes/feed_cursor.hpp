@@ -48,6 +48,7 @@ struct feed_cursor {
   uint32_t turn = 0;         ///< The partition that is read first.
   bool is_reachable = false; ///< The times of the partitions leave out the members that could not be asked.
   std::vector<partition_cursor> partitions{};
+  bool is_issued = false; ///< It was parsed from a reply, so its consumer may have keys. Not encoded.
 
   void encode(byte_writer& out) const;
   /// Fails `in` if the bytes are malformed. The work is linear in their number.

@@ -50,7 +50,7 @@ struct feed_owner final : leaderless_source {
 struct ChangeFeed : testing::Test {
   /// One call, in which these owners answer.
   feed_result call(const std::vector<size_t>& answering, uint64_t count = 100) {
-    feed_call running{{feed_cursor::parse(cursor.text()).value(), false, count, now_ms += 10}, false};
+    feed_call running{{cursor, false, count, now_ms += 10}, false};
     partition_survey survey{{}, {}, 2, 2 * answering.size() <= owners.size()};
     for (size_t i = 0; i < owners.size(); ++i)
       if (contains(answering, i))
@@ -64,7 +64,7 @@ struct ChangeFeed : testing::Test {
     }
     auto found = running.finish();
     if (!found.failed)
-      cursor = found.cursor;
+      cursor = feed_cursor::parse(found.cursor.text()).value();
     for (const auto& x : found.changes)
       x.values.empty() ? void(copy.erase(x.key)) : void(copy[x.key] = x.values[0].bytes);
     return found;
@@ -95,6 +95,18 @@ TEST_F(ChangeFeed, GivesAKeyAgainThatAnOwnerWithoutItsLastWriteHasReplaced) {
   write_everywhere({7, 1}, "k", "new");
   EXPECT_EQ(call(all).reached, feed_result::state::end);
   EXPECT_EQ(copy["k"], "new");
+}
+
+TEST_F(ChangeFeed, GivesNoKeyWhoseDeletionARepeatedCallWouldMiss) {
+  write_everywhere({7, 1}, "k", "old");
+  ASSERT_EQ(call({}).reached, feed_result::state::waiting);
+  auto stored = cursor;
+  call(all);
+  cursor = stored; // The consumer has applied the reply, and stopped before it stored the next cursor.
+  write_everywhere({7, 2}, "k", "");
+  call(all);
+  EXPECT_EQ(call(all).reached, feed_result::state::end);
+  EXPECT_TRUE(copy.empty());
 }
 
 TEST_F(ChangeFeed, OutlivesACallAtANodeThatHasBeenCutOffForLong) {
