@@ -75,8 +75,10 @@ std::string node_vitals::on_tick(const environment& env) {
   auto now = totals_of(env);
   auto before = std::exchange(last_, now);
   auto machine = env.facts().take_readings();
-  if (!before)
+  if (!before) { // The first sample also has the requests from before this tick.
+    last_ = totals{now.at_us, now.cpu_us, 0, {}};
     return {};
+  }
   auto elapsed_us = now.at_us - before->at_us, now_s = env.cluster_ms() / 1000;
   auto& period = now.requests;
   std::transform(period.took.begin(), period.took.end(), before->requests.took.begin(), period.took.begin(),
