@@ -425,19 +425,20 @@ void running_node::send_clients_away() {
 
 void running_node::stop(bool has_served) {
   self_.manager.stopping();
-  watch_stop(self_.signals, self_.log,
-             [env = env_, peers_until = env_->own_time() + std::chrono::minutes{1}]() mutable {
-               auto awaited = env->shared->awaited.locked();
-               auto now = env->own_time();
-               if (!awaited->is_busy(now)) // A peer keeps asking until this node is back, so it loses nothing.
-                 return awaited->is_needed_by_peer() && now < peers_until;
-               peers_until = now + std::chrono::minutes{1};
-               return true;
-             });
+  auto end_stage = watch_stop(
+      self_.signals, self_.log, [env = env_, peers_until = env_->own_time() + std::chrono::minutes{1}]() mutable {
+        auto awaited = env->shared->awaited.locked();
+        auto now = env->own_time();
+        if (!awaited->is_busy(now)) // A peer keeps asking until this node is back, so it loses nothing.
+          return awaited->is_needed_by_peer() && now < peers_until;
+        peers_until = now + std::chrono::minutes{1};
+        return true;
+      });
   env_->shared.write().awaited.locked()->begin_stop(env_->own_time());
   if (has_served)
     send_clients_away();
   clients_.stop();
+  end_stage();
   // The pops that other nodes have in flight may need this one for their commit.
   auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
   while (env_->shared->awaited.locked()->is_needed_by_peer() && std::chrono::steady_clock::now() < end)
@@ -447,6 +448,7 @@ void running_node::stop(bool has_served) {
     waiting->send(root_, stop_request{});
     waiting->wait_for(root_);
   }
+  end_stage();
   links_.stop();
 }
 

@@ -1,6 +1,7 @@
 #include "apps/node/stop_signals.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <thread>
@@ -33,14 +34,16 @@ int wait_for_signal(const sigset_t& signals, std::chrono::nanoseconds limit) {
   return std::max(got, 0);
 }
 
-void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log, std::function<bool()> awaits_pops) {
-  std::thread([signals, log = std::move(log), awaits_pops = std::move(awaits_pops)] {
+std::function<void()> watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log,
+                                 std::function<bool()> awaits_pops) {
+  auto has_advanced = std::make_shared<std::atomic<bool>>();
+  std::thread([signals, has_advanced, log = std::move(log), awaits_pops = std::move(awaits_pops)] {
     constexpr std::chrono::milliseconds stop_limit{4500}, warning_interval{30'000}, step{100};
     auto got = 0;
-    auto left = stop_limit; // An orderly stop that takes longer has failed.
+    auto left = stop_limit; // A stage that takes longer has failed.
     for (std::chrono::milliseconds passed{}; got == 0 && left.count() > 0; passed += step) {
       got = wait_for_signal(signals, step);
-      left = awaits_pops() ? stop_limit : left - step;
+      left = awaits_pops() || has_advanced->exchange(false) ? stop_limit : left - step;
       if (passed % warning_interval == stop_limit && awaits_pops())
         log->warn("the stop waits for pops or scripts whose outcome is not known yet; a second signal may lose their "
                   "elements");
@@ -49,6 +52,7 @@ void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log, std::func
     log->flush();
     std::_Exit(EXIT_FAILURE);
   }).detach();
+  return [has_advanced] { *has_advanced = true; };
 }
 
 } // namespace crema

@@ -19,8 +19,10 @@ sigset_t block_signals();
 /// @returns the signal that has arrived, or 0 if none did in time.
 int wait_for_signal(const sigset_t& signals, std::chrono::nanoseconds limit);
 
-/// Ends the process if an orderly stop hangs, or at the second signal.
+/// Ends the process if an orderly stop makes no progress for 4.5 s, or at the second signal.
 /// @param awaits_pops the stop has no time limit while this is true. Called from another thread.
-void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log, std::function<bool()> awaits_pops);
+/// @returns the function that reports the end of a stage of the stop.
+std::function<void()> watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log,
+                                 std::function<bool()> awaits_pops);
 
 } // namespace crema

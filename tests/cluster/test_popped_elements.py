@@ -340,6 +340,19 @@ class Refusals(PopCase):
         self.assertEqual([x for x in errors if "script" not in x or "owner" in x], [])
 
 
+class SlowStop(PopCase):
+    def test_the_wait_for_clients_leaves_a_slow_disk_its_own_time(self):
+        node = self.start(1)["n1"]
+        self.hold.touch()
+        client = self.send(node, ("SET", "k", "v"))
+        node.process.terminate()
+        while reply_or_none(client) is not None:
+            pass
+        time.sleep(2)  # The length of the disk's delay after the clients have gone.
+        self.hold.unlink()
+        self.assertEqual(node.process.wait(RECOVERS), 0, node.log_tail())
+
+
 class Traffic:
     """Producers and workers that connect to any node, and note what they were told."""
 
