@@ -55,6 +55,7 @@ public:
 private:
   using clock = std::chrono::steady_clock;
   static constexpr std::chrono::milliseconds pause{40};
+  static constexpr uint64_t socket_bytes_max = uint64_t{16} << 20;
 
   /// A place that waits until the output has delivered it.
   struct pending_place {
@@ -88,8 +89,6 @@ private:
     return write_checkpoint();
   }
 
-  /// A new bucket gets its place in the file before its first key is written. Otherwise a second listing would miss
-  /// the keys that were deleted since the first.
   result<void> choose_buckets() {
     const auto* only = o_.bucket.empty() ? nullptr : nodes_.find_bucket(o_.bucket);
     if (only == nullptr && !o_.bucket.empty())
@@ -107,12 +106,7 @@ private:
                                 followed.first, how_to_begin_again()));
       }
     for (const auto& b : buckets_)
-      if (!place_.cursors.contains(b.name)) {
-        CREMA_TRY(auto first, read(b, "0", "0"));
-        stored_.cursors[b.name] = place_.cursors[b.name] = std::move(first.cursor);
-        if (pending_)
-          pending_->place.cursors[b.name] = place_.cursors[b.name];
-      }
+      place_.cursors.try_emplace(b.name, "0");
     chosen_at_ = clock::now();
     return {};
   }
@@ -146,7 +140,21 @@ private:
       return lost();
     nodes_.learn(*status);
     CREMA_CHECK(choose_buckets());
-    return names() == before ? result<bool>{false} : store(stored_).transform([] { return true; });
+    return names() != before;
+  }
+
+  /// A new bucket gets its place in the file before its first key is written. Otherwise a second listing would miss
+  /// the keys that were deleted since the first.
+  result<feed_batch> read_next(const bucket_facts& b) {
+    if (const auto& cursor = place_.cursors[b.name]; cursor != "0")
+      return read(b, cursor, o_.rate != 0 ? std::to_string(nodes_.page_keys()) : feed_batch_keys);
+    CREMA_TRY(auto first, read(b, "0", "0"));
+    if (first.cursor == "0")
+      return first;
+    stored_.cursors[b.name] = first.cursor;
+    if (pending_)
+      pending_->place.cursors[b.name] = first.cursor;
+    return store(stored_).transform([&first] { return std::move(first); });
   }
 
   result<void> follow() {
@@ -191,8 +199,7 @@ private:
     round_outcome round;
     uint64_t complete_ms = UINT64_MAX, lag_ms = 0, bytes_before = out_.bytes();
     for (const auto& b : buckets_) {
-      CREMA_TRY(auto batch,
-                read(b, place_.cursors[b.name], o_.rate != 0 ? std::to_string(nodes_.page_keys()) : feed_batch_keys));
+      CREMA_TRY(auto batch, read_next(b));
       auto written = write_changes(b, batch.changes);
       if (!written && written.error().why == errc::not_owner)
         return round_outcome{"waiting", written.error().text, true};
@@ -319,24 +326,35 @@ private:
   }
 
   /// redis-cli passes on what it reads without waiting for Redis, and whatever is on its way is lost if it is killed.
-  /// So its place counts only after more bytes than sockets hold, or after a time that the feed can afford.
+  /// So a place counts only once more bytes than the sockets hold have followed it.
   bool may_be_on_its_way(const pending_place& x) const {
-    constexpr uint64_t socket_bytes_max = uint64_t{16} << 20;
+    return o_.format != "json" && !out_.is_file() && x.changes != delivered_changes_ &&
+           out_.taken_bytes() < x.awaited_bytes + socket_bytes_max;
+  }
+
+  /// Supplies those bytes if changes do not, before the stored cursor becomes too old.
+  result<void> push_through(const pending_place& x) {
     uint64_t kept_s = 1200;
     for (const auto& b : buckets_)
       kept_s = std::min(kept_s, b.keep_changes_s);
-    return o_.format != "json" && !out_.is_file() && x.changes != delivered_changes_ &&
-           out_.taken_bytes() < x.awaited_bytes + socket_bytes_max &&
-           clock::now() < x.taken_at + std::chrono::seconds{kept_s / 4};
+    if (clock::now() < x.taken_at + std::chrono::seconds{kept_s / 4})
+      return {};
+    while (out_.bytes() < x.awaited_bytes + socket_bytes_max && !interrupted()) {
+      text_.write_padding();
+      if (!out_.end_page())
+        return fail(out_.error());
+    }
+    return {};
   }
 
   /// @param goes_on false if the output ends now. redis-cli then waits for all replies, and reports them.
   result<void> advance_stored_place(bool goes_on) {
     if (!out_.check_reader())
       return fail(out_.error());
-    if (!pending_ || out_.taken_bytes() < pending_->awaited_bytes ||
-        (goes_on && pending_->is_taken && may_be_on_its_way(*pending_)))
+    if (!pending_ || out_.taken_bytes() < pending_->awaited_bytes)
       return {};
+    if (goes_on && pending_->is_taken && may_be_on_its_way(*pending_))
+      return push_through(*pending_);
     if (std::exchange(pending_->is_taken, true)) {
       delivered_changes_ = pending_->changes;
       return store(std::exchange(pending_, std::nullopt).value().place);

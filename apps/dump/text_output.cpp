@@ -74,6 +74,11 @@ void text_output::write_mark(const std::string& text) {
   out_.write(is_json_ ? line_of(x) : resp_of({set_command(x, x.values.front())}));
 }
 
+void text_output::write_padding() {
+  constexpr size_t padding_bytes = 16'000;
+  out_.write(resp_of({command_words{"TYPE", std::string(padding_bytes, ' ')}}));
+}
+
 void text_output::finish() {
   if (!is_json_) {
     out_.write(resp_frame.end);

@@ -22,6 +22,8 @@ public:
   void write(record&& x);
   /// Ends the open transaction, so that the output can be cut here.
   void end_page();
+  /// Writes a long command that changes nothing. @pre The format is RESP, and no page is open.
+  void write_padding();
   /// See marks.hpp for both.
   void write_mark(const std::string& text);
   void finish();

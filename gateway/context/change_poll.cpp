@@ -20,7 +20,7 @@ result<feed_cursor> cursor_of(const environment& env, const protocol::bucket& bu
   auto cluster = XXH3_64bits_withSeed(opts.cluster.data(), opts.cluster.size(), opts.origin);
   auto founding = static_cast<uint32_t>(env.facts().founding());
   if (text == "0" || text == "$") {
-    protocol::partition_cursor each{false, text == "0" ? std::optional<std::string>{""} : std::nullopt};
+    protocol::partition_cursor each{text == "0" ? std::optional<std::string>{""} : std::nullopt};
     return feed_cursor{cluster, founding, bucket.id, 0, false, {bucket.partitions_in_use(opts.partitions), each}};
   }
   auto given = feed_cursor::parse(text);

@@ -28,9 +28,8 @@ failure too_old(feed_loss why) {
 }
 
 feed_call::feed_call(feed_query query, bool is_strong)
-    : is_strong_(is_strong), begins_now_(query.begins_now),
-      is_first_(!query.cursor.is_issued && none_of(query.cursor.partitions, [](const auto& x) { return x.is_placed; })),
-      keys_left_(query.count), parts_(query.cursor.partitions.size()) {
+    : is_strong_(is_strong), begins_now_(query.begins_now), keys_left_(query.count),
+      parts_(query.cursor.partitions.size()) {
   result_.cursor = std::move(query.cursor);
   result_.now_ms = query.now_ms;
 }
@@ -47,24 +46,23 @@ void feed_call::take_survey(size_t index, partition_survey survey) {
   }
   if (x.sources.empty()) {
     x.cause = is_strong_ ? "a partition has no primary that serves" : "no owner of a partition can be read";
-    if (begins_now_)
-      result_.failed = failure{errc::no_quorum, x.cause};
     return;
   }
-  auto is_new = !std::exchange(at.is_placed, true);
-  is_strong_ ? survey_primary(index, is_new) : survey_owners(index, is_new, survey);
-  // A consumer may repeat this call with the same cursor. A later place would then miss the deletes of its keys.
-  if (is_new && !is_first_)
-    x.sources.clear();
+  x.has_answered = true;
+  is_strong_ ? survey_primary(index) : survey_owners(index, survey);
 }
 
-void feed_call::survey_primary(size_t index, bool is_new) {
+const feed_call::part* feed_call::unplaced_part() const {
+  return result_.cursor.is_placed ? nullptr : first_where(parts_, [](const part& x) { return !x.has_answered; });
+}
+
+void feed_call::survey_primary(size_t index) {
   constexpr uint64_t keys_per_entry = 8, entries_of_unknown = 1000;
   auto& x = parts_[index];
   auto& place = result_.cursor.partitions[index].log;
   x.primary = x.sources.front().mark;
   const auto& last = x.primary.last;
-  if (is_new)
+  if (!result_.cursor.is_placed)
     place.after = place.seen = x.primary.committed;
   if (last < place.seen && !planted(bug::feed_ignores_lost_write))
     result_.failed = too_old(feed_loss::lost_write);
@@ -72,7 +70,7 @@ void feed_call::survey_primary(size_t index, bool is_new) {
     x.backlog = keys_per_entry * (place.after.term == last.term ? last.index - place.after.index : entries_of_unknown);
 }
 
-void feed_call::survey_owners(size_t index, bool is_new, const partition_survey& survey) {
+void feed_call::survey_owners(size_t index, const partition_survey& survey) {
   auto& x = parts_[index];
   auto& place = result_.cursor.partitions[index].dots;
   auto size = [](const auto& source) { return source.mark.clock->size(); };
@@ -82,7 +80,7 @@ void feed_call::survey_owners(size_t index, bool is_new, const partition_survey&
     x.goal.join(*answer.mark.clock);
     is_intact = take_closed(place, answer.mark.closed) && is_intact;
   }
-  if (is_new)
+  if (!result_.cursor.is_placed)
     place.have = *x.sources.front().mark.clock;
   if (!is_intact || (survey.unread.empty() && !x.goal.covers(place.seen()) && !planted(bug::feed_ignores_lost_write)))
     result_.failed = too_old(feed_loss::lost_write);
@@ -103,7 +101,8 @@ void feed_call::survey_owners(size_t index, bool is_new, const partition_survey&
 
 std::vector<feed_call::page_order> feed_call::next_round() {
   std::vector<page_order> orders;
-  if (result_.failed || is_flushed_ || keys_left_ == 0 || bytes_left_ == 0 || ++rounds_ > page_rounds_max)
+  if (result_.failed || unplaced_part() != nullptr || is_flushed_ || keys_left_ == 0 || bytes_left_ == 0 ||
+      ++rounds_ > page_rounds_max)
     return orders;
   auto& cursor = result_.cursor;
   std::vector<bool> lists(parts_.size());
@@ -175,6 +174,15 @@ feed_result feed_call::finish() {
   using state = feed_result::state;
   if (result_.failed)
     return {std::move(result_.failed)};
+  if (const auto* silent = unplaced_part()) {
+    if (begins_now_)
+      return {failure{errc::no_quorum, silent->cause}};
+    std::ranges::fill(result_.cursor.partitions, partition_cursor{""});
+    result_.reached = state::waiting;
+    result_.cause = silent->cause;
+    return std::move(result_);
+  }
+  result_.cursor.is_placed = true;
   if (is_flushed_)
     begin_after_flush();
   auto has_more = false;

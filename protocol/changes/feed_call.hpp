@@ -4,6 +4,8 @@
 //
 // The survey fixes a *goal* for each partition, which covers every write that was acknowledged before the call.
 // Invariant: the time of a partition advances only when the cursor has reached that goal.
+// Invariant: no key is given before all partitions have a place. Every cursor that a consumer may have stored then
+// leads to the later changes of each key that it was given, however many replies it has applied since.
 #pragma once
 
 #include "protocol/changes/feed_page.hpp"
@@ -16,7 +18,7 @@ struct feed_query {
   static constexpr uint64_t usual_count = 1000, count_max = 100'000;
 
   feed_cursor cursor;
-  bool begins_now = false;      ///< The cursor is new, and has no listing. All partitions have to answer.
+  bool begins_now = false;      ///< The cursor is new, and has no listing.
   uint64_t count = usual_count; ///< About so many keys are examined.
   uint64_t now_ms = 0;          ///< The cluster's time before the call.
 };
@@ -77,16 +79,19 @@ private:
     std::vector<partition_survey::answer> sources; // The next one to ask is the first.
     dot_clock goal;
     feed_mark primary;
+    bool has_answered = false;
     uint64_t backlog = 0; // The estimated keys in the log. 0: it need not be read.
     std::string cause;    // Not empty: the goal may lack acknowledged writes, or cannot be reached.
   };
 
-  void survey_primary(size_t index, bool is_new);
-  void survey_owners(size_t index, bool is_new, const partition_survey& survey);
+  void survey_primary(size_t index);
+  void survey_owners(size_t index, const partition_survey& survey);
   bool has_reached_goal(size_t index) const;
   void begin_after_flush();
+  /// A partition that keeps a new cursor from getting its places, if there is one.
+  const part* unplaced_part() const;
 
-  bool is_strong_, begins_now_, is_first_, is_flushed_ = false;
+  bool is_strong_, begins_now_, is_flushed_ = false;
   uint64_t keys_left_, bytes_left_ = bytes_max();
   size_t rounds_ = 0;
   std::vector<part> parts_;

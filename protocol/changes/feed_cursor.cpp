@@ -21,8 +21,7 @@ namespace {
 
 constexpr std::string_view text_prefix = "f1";
 constexpr size_t text_bytes_max = size_t{4} << 20;
-constexpr uint8_t is_placed = 1, has_listed = 2, has_time = 4, has_log = 8, has_have = 16, has_doubtful = 32,
-                  has_closed = 64;
+constexpr uint8_t has_listed = 2, has_time = 4, has_log = 8, has_have = 16, has_doubtful = 32, has_closed = 64;
 
 void encode_clock(byte_writer& out, const dot_clock& x, std::map<replica_id, size_t>& numbers) {
   auto ranges = x.ranges();
@@ -59,10 +58,9 @@ dot_clock decode_clock(byte_reader& in, std::vector<replica_id>& ids) {
 
 uint8_t parts_of(const partition_cursor& x) {
   auto flag = [](bool is_set, uint8_t value) { return is_set ? value : 0U; };
-  return static_cast<uint8_t>(flag(x.is_placed, is_placed) | flag(x.listed.has_value(), has_listed) |
-                              flag(x.complete_ms != 0, has_time) | flag(x.log.seen != strong::position{}, has_log) |
-                              flag(!x.dots.have.empty(), has_have) | flag(!x.dots.doubtful.empty(), has_doubtful) |
-                              flag(!x.dots.closed.empty(), has_closed));
+  return static_cast<uint8_t>(flag(x.listed.has_value(), has_listed) | flag(x.complete_ms != 0, has_time) |
+                              flag(x.log.seen != strong::position{}, has_log) | flag(!x.dots.have.empty(), has_have) |
+                              flag(!x.dots.doubtful.empty(), has_doubtful) | flag(!x.dots.closed.empty(), has_closed));
 }
 
 } // namespace
@@ -114,7 +112,6 @@ feed_cursor feed_cursor::decode(byte_reader& in) {
   for (; count > 0 && in.ok(); --count) {
     auto parts = in.u8();
     auto& x = all.partitions.emplace_back();
-    x.is_placed = (parts & is_placed) != 0;
     if ((parts & has_listed) != 0)
       x.listed = in.bytes();
     if ((parts & has_time) != 0)
@@ -130,6 +127,8 @@ feed_cursor feed_cursor::decode(byte_reader& in) {
 }
 
 std::string feed_cursor::text() const {
+  if (!is_placed)
+    return "0";
   std::string bytes;
   byte_writer out{bytes};
   encode(out);
@@ -145,7 +144,7 @@ result<feed_cursor> feed_cursor::parse(std::string_view text) {
   auto x = decode(in);
   if (!in.finished())
     return fail("it is malformed");
-  x.is_issued = true;
+  x.is_placed = true;
   return x;
 }
 

@@ -34,7 +34,6 @@ struct dot_place {
 };
 
 struct partition_cursor {
-  bool is_placed = false;              ///< False until the partition has answered for the first time.
   std::optional<std::string> listed{}; ///< The keys after this one are still to be listed. Nothing: none are.
   uint64_t complete_ms = 0;            ///< The writes that were acknowledged before this time have been given.
   log_place log{};
@@ -48,7 +47,7 @@ struct feed_cursor {
   uint32_t turn = 0;         ///< The partition that is read first.
   bool is_reachable = false; ///< The times of the partitions leave out the members that could not be asked.
   std::vector<partition_cursor> partitions{};
-  bool is_issued = false; ///< It was parsed from a reply, so its consumer may have keys. Not encoded.
+  bool is_placed = false; ///< False until all partitions have answered one call. The text is "0" meanwhile.
 
   void encode(byte_writer& out) const;
   /// Fails `in` if the bytes are malformed. The work is linear in their number.

@@ -181,6 +181,23 @@ class Cursors(FeedCase):
             x.drain(n2)
             self.assertEqual(x.strings(), contents(n1.port, x.db))
 
+    def test_a_listing_begins_only_when_every_partition_can_be_read(self):
+        cluster = self.feeding("spread", n=1)
+        n1, _, n3 = cluster
+        self.write(n1, 0, [("SET", i, 1) for i in range(100)])
+        n3.kill()
+        cluster.wait_down("n3", SOON)
+        consumer = Consumer(0)
+        self.assertEqual((consumer.poll(n1), consumer.cursor, consumer.copy), ("waiting", b"0", {}))
+        n3.start()
+        wait_until(lambda: consumer.poll(n1, "COUNT", 10) == "more", SOON, "the listing begins")
+        stored = consumer.cursor
+        consumer.drain(n1, "COUNT", 10)
+        self.write(n1, 0, [("DEL", i) for i in range(50)])
+        consumer.cursor = stored
+        consumer.drain(n1)
+        self.assertEqual(consumer.strings(), contents(n1.port))
+
     def test_the_time_stands_still_while_a_member_may_have_acknowledged_writes_alone(self):
         cluster = self.feeding("talks")
         n1, _, n3 = cluster

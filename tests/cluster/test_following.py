@@ -130,7 +130,7 @@ class Backups(FollowCase):
                 seen.add(balances)
         self.assertGreater(len(seen), 2)
         said = self.crema(cluster, "restore", "saved", "--at", f"@{ruined_at:.3f}", "--exact", "--yes")[0].decode()
-        self.assertRegex(said, r"--at is \S+ \S+ \w+ \([+-]\d{4}\): backup \d+ has the writes until")
+        self.assertRegex(said, r"--at is \S+ \S+ \w+ \([+-]\d{4}\): backup \d+ has all writes before")
         self.assertEqual(contents(n1.port), state)
         self.assertIn("--list", self.crema(cluster, "restore", "saved", "--at", "2020-01-01 14:02", code=1)[1])
         self.assertIn("14:02", self.crema(cluster, "restore", "saved", "--at", "14.02h", code=2)[1])
@@ -263,6 +263,25 @@ class Dumps(FollowCase):
             redis.call("CLIENT", "KILL", "TYPE", "normal")
             redis.call("DEL", *range(1000, 2000))  # As if they had never arrived.
         self.catch_up(cluster, reader, *options)
+        self.assertTrue(contents(port) == contents(cluster["n1"].port))
+
+    def test_the_cursor_file_advances_only_with_what_redis_has_taken(self):
+        cluster = self.feeding("one", size=1, keep_changes_s=8)
+        server, port = self.redis_server()
+
+        def stored_changes():
+            cursor = json.loads((cluster.directory / "place").read_text())["cursors"]["one"]
+            return cluster["n1"].ask("KV.CHANGES", cursor)[1]
+        self.write(cluster["n1"], 0, [("SET", "first", 1)])
+        self.piped(cluster, ["redis-cli", "-p", str(port), "--pipe"], "--format", "resp")
+        wait_until(lambda: contents(port) and not stored_changes(), SOON, "the cursor file has passed the key")
+        server.send_signal(signal.SIGSTOP)
+        self.addCleanup(server.send_signal, signal.SIGCONT)
+        self.write(cluster["n1"], 0, [("SET", "second", 2)])
+        time.sleep(5)  # More than twice the time after which the dump tries to store its place.
+        self.assertNotEqual(stored_changes(), [])
+        server.send_signal(signal.SIGCONT)
+        wait_until(lambda: not stored_changes(), SOON, "the cursor file has passed the second key")
         self.assertTrue(contents(port) == contents(cluster["n1"].port))
 
     def test_it_outlasts_a_dropped_bucket_and_a_full_cache_and_keeps_the_sibling_that_lasts(self):

@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace crema::simulation {
@@ -43,6 +45,13 @@ std::string in_words(const protocol::feed_result& found) {
   return fmt::format("[{}] ({}{})", keys, word_of(found.reached), places);
 }
 
+/// True if the reply has come from an owner that lacks a given write. The earlier cursors are then of no use.
+bool has_stepped_back(const std::string& before, const protocol::feed_cursor& after) {
+  auto lacks_some = [](const auto& x, const auto& y) { return !y.dots.have.covers(x.dots.have); };
+  auto earlier = protocol::feed_cursor::parse(before).value();
+  return std::ranges::contains(std::views::zip_transform(lacks_some, earlier.partitions, after.partitions), true);
+}
+
 /// The keys of one partition, from the disk of its primary or of an owner.
 void add_stored_states(const world& w, const protocol::bucket& bucket, partition_id partition,
                        std::map<std::string, change>& states) {
@@ -74,7 +83,8 @@ void add_stored_states(const world& w, const protocol::bucket& bucket, partition
 void feed_consumers::start() {
   for (const auto& b : w_.newest_ring().buckets)
     if (b.keeps_changes())
-      call_later(all_.emplace_back(consumer{b.name}), std::chrono::milliseconds{random_.below(20'000)});
+      call_later(all_.emplace_back(consumer{.bucket = b.name, .stores_late = random_.one_in(2)}),
+                 std::chrono::milliseconds{random_.below(20'000)});
 }
 
 const protocol::bucket* feed_consumers::bucket_of(const consumer& c) const {
@@ -99,9 +109,9 @@ void feed_consumers::call(consumer& c) {
     return;
   protocol::feed_query query{
       {}, false, hurries_ || random_.one_in(2) ? 1000 : random_.between(1, 30), w_.time_ms(c.node)};
-  if (c.cursor.empty()) {
+  if (c.cursor == "0") {
     query.cursor.bucket = bucket->id;
-    query.cursor.partitions.assign(bucket->partitions_in_use(w_.cluster().partitions), {false, ""});
+    query.cursor.partitions.assign(bucket->partitions_in_use(w_.cluster().partitions), {""});
     c.begun = c.complete = w_.now();
   } else {
     query.cursor = protocol::feed_cursor::parse(c.cursor).value();
@@ -127,16 +137,9 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
     else
       c.copy[x.key] = x;
   }
-  // A repeated call cannot know of a write that only the forgotten reply has shown, and that is then lost.
-  auto is_forgotten = !hurries_ && !c.cursor.empty() && bucket_of(c) != nullptr && bucket_of(c)->has_primaries() &&
-                      bucket_of(c)->durability == durability::fsync && random_.one_in(20);
-  w_.trace(fmt::format("the consumer of {} gets {} through n{}{}", c.bucket, in_words(found), c.node + 1,
-                       is_forgotten ? ", and forgets the cursor" : ""));
-  if (!found.failed && !is_forgotten) {
-    c.cursor = found.cursor.text();
-    for (; !c.calls.empty() && c.calls.front().first <= found.complete_ms; c.calls.pop_front())
-      c.complete = c.calls.front().second;
-  }
+  w_.trace(fmt::format("the consumer of {} gets {} through n{}", c.bucket, in_words(found), c.node + 1));
+  if (!found.failed)
+    move_cursor(c, found);
   auto goes_on = hurries_ || found.reached == protocol::feed_result::state::more;
   auto pause = goes_on              ? random_.between(1, 100)
                : random_.one_in(30) ? random_.below(20'000)
@@ -147,13 +150,30 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
     ++c.turn;
 }
 
+/// The consumer stores its cursor now and then, and sometimes goes back to the stored one with the copy that it has.
+void feed_consumers::move_cursor(consumer& c, const protocol::feed_result& found) {
+  auto may_defer = c.stores_late && !hurries_ && !c.stored.empty() && !has_stepped_back(c.cursor, found.cursor);
+  if (may_defer && random_.one_in(12)) {
+    c.has_gone_back = true;
+    w_.trace("the consumer of " + c.bucket + " goes back to its stored cursor");
+    c.cursor = c.stored;
+    c.is_at_end = false;
+    return;
+  }
+  c.cursor = found.cursor.text();
+  if (c.cursor == "0" || (may_defer && !random_.one_in(5)))
+    return;
+  c.stored = c.cursor;
+  for (; !c.calls.empty() && c.calls.front().first <= found.complete_ms; c.calls.pop_front())
+    c.complete = c.calls.front().second;
+}
+
 bool feed_consumers::may_be_too_old(const consumer& c, const protocol::bucket& bucket, const std::string& why) const {
   auto is = [&why](protocol::feed_loss x) { return why.contains(in_words(x)); };
   if (is(protocol::feed_loss::sharded))
     return bucket.predecessor.has_value();
-  auto has_lost_data = !faults_.losses.empty() || faults_.has_damaged_blocks;
   if (is(protocol::feed_loss::lost_write))
-    return has_lost_data;
+    return has_lost_data();
   auto has_fallen_behind = w_.now() - c.complete > std::chrono::milliseconds{bucket.keep_changes_s * 800};
   return has_fallen_behind || bucket.keep_changes_bytes != 0 || w_.has_had_low_disk() || faults_.has_damaged_blocks ||
          faults_.clock_changed(c.node, c.begun, w_.now());
@@ -163,7 +183,9 @@ void feed_consumers::begin_again(consumer& c, const std::string& why) {
   w_.trace("the consumer of " + c.bucket + " begins again: " + why);
   if (const auto* bucket = bucket_of(c); bucket != nullptr && !may_be_too_old(c, *bucket, why))
     w_.report({"a feed goes on", "the consumer of " + c.bucket + " was told: " + why, w_.now()});
-  c.cursor.clear();
+  c.cursor = "0";
+  c.stored.clear();
+  c.has_gone_back = false;
   c.copy.clear();
   c.calls.clear();
 }
@@ -198,8 +220,12 @@ bool feed_consumers::compare_copies() {
   hurries_ = true;
   std::string wrong;
   for (auto& c : all_) {
-    if (bucket_of(c) != nullptr && bucket_of(c)->has_primaries() && faults_.has_short_scans) // Listings trust scans.
-      c = {c.bucket, {}, {}, {}, {}, {}, c.turn};
+    const auto* bucket = bucket_of(c);
+    // Listings trust scans. A stored cursor cannot know of a lost write that only a later reply has shown.
+    if (bucket != nullptr &&
+        ((bucket->has_primaries() && faults_.has_short_scans) ||
+         (c.has_gone_back && has_lost_data() && !(bucket->has_primaries() && bucket->durability == durability::fsync))))
+      c = {.bucket = c.bucket, .turn = c.turn};
     for (int i = 0; i < tries_max && bucket_of(c) != nullptr && (i == 0 || !wrong.empty()); ++i) {
       c.is_at_end = false;
       call_later(c, std::chrono::milliseconds{i * 300});

@@ -1,5 +1,6 @@
 // One consumer for each bucket with a change feed. It keeps a copy, moves between nodes, pauses for long, and sometimes
-// loses its newest cursor. The checks state the promises of docs/reference/changes.md:
+// goes back to the cursor that it stored several replies ago. The checks state the promises of
+// docs/reference/changes.md:
 // - At the end of the feed, the copy equals the bucket.
 // - The consumer begins again only after a long absence, at a limit on bytes, after a loss of data, or a sharding.
 #pragma once
@@ -22,7 +23,8 @@ public:
 private:
   struct consumer {
     std::string bucket; // Its name, which outlives a sharding.
-    std::string cursor{};
+    std::string cursor = "0";
+    std::string stored{}; // An earlier cursor to go back to. Empty: none.
     std::map<std::string, protocol::change> copy{};
     sim_time begun{};
     sim_time complete{}; // The changes before this time have been given, or lie before its beginning.
@@ -30,6 +32,7 @@ private:
     uint64_t turn = 0;                                 // Counts the calls, so that a late answer is ignored.
     size_t node = 0;
     bool is_at_end = false;
+    bool stores_late = false, has_gone_back = false;
     std::string cause{};
   };
 
@@ -37,7 +40,9 @@ private:
   void call_later(consumer& c, sim_time pause);
   void call(consumer& c);
   void take(consumer& c, protocol::feed_result found);
+  void move_cursor(consumer& c, const protocol::feed_result& found);
   void begin_again(consumer& c, const std::string& why);
+  bool has_lost_data() const { return !faults_.losses.empty() || faults_.has_damaged_blocks; }
   bool may_be_too_old(const consumer& c, const protocol::bucket& bucket, const std::string& why) const;
   /// Empty: the copy equals the bucket.
   std::string difference(const consumer& c) const;

@@ -64,7 +64,7 @@ struct ChangeFeed : testing::Test {
     }
     auto found = running.finish();
     if (!found.failed)
-      cursor = feed_cursor::parse(found.cursor.text()).value();
+      cursor = found.cursor.is_placed ? feed_cursor::parse(found.cursor.text()).value() : found.cursor;
     for (const auto& x : found.changes)
       x.values.empty() ? void(copy.erase(x.key)) : void(copy[x.key] = x.values[0].bytes);
     return found;
@@ -79,7 +79,7 @@ struct ChangeFeed : testing::Test {
 
   std::vector<feed_owner> owners{3};
   const std::vector<size_t> all{0, 1, 2};
-  feed_cursor cursor{1, 0, 0, 0, false, {{false, ""}}};
+  feed_cursor cursor{1, 0, 0, 0, false, {{""}}};
   std::map<std::string, std::string> copy;
   uint64_t now_ms = 1000;
 };
@@ -97,14 +97,17 @@ TEST_F(ChangeFeed, GivesAKeyAgainThatAnOwnerWithoutItsLastWriteHasReplaced) {
   EXPECT_EQ(copy["k"], "new");
 }
 
-TEST_F(ChangeFeed, GivesNoKeyWhoseDeletionARepeatedCallWouldMiss) {
+TEST_F(ChangeFeed, GivesDeletionsToAConsumerThatGoesBackToItsFirstCursor) {
   write_everywhere({7, 1}, "k", "old");
-  ASSERT_EQ(call({}).reached, feed_result::state::waiting);
+  auto held = call({});
+  ASSERT_EQ(std::pair(held.reached, held.cursor.text()), std::pair(feed_result::state::waiting, std::string{"0"}));
+  call(all, 0);
   auto stored = cursor;
   call(all);
-  cursor = stored; // The consumer has applied the reply, and stopped before it stored the next cursor.
-  write_everywhere({7, 2}, "k", "");
   call(all);
+  ASSERT_EQ(copy["k"], "old");
+  cursor = stored;
+  write_everywhere({7, 2}, "k", "");
   EXPECT_EQ(call(all).reached, feed_result::state::end);
   EXPECT_TRUE(copy.empty());
 }
@@ -165,6 +168,16 @@ TEST_F(ChangeFeed, IsCompleteOnlyUpToACallThatHasReachedEveryWriteQuorum) {
   EXPECT_EQ(call({0, 1}).complete_ms, first + 30);
 }
 
+TEST(StrongChangeFeed, GivesNoKeyBeforeAllPartitionsHaveAPlace) {
+  feed_call running{{{1, 0, 0, 0, false, {{""}, {""}}}, false, 100, 5000}, true};
+  running.take_survey(0, {{{node_id{}, "n", {feed_mark::kind::source, {}, {}, {1, 4}, {1, 4}}}}, {}});
+  running.take_survey(1, {{}, {"n2"}});
+  EXPECT_TRUE(running.next_round().empty());
+  auto found = running.finish();
+  EXPECT_EQ(std::pair(found.reached, found.cursor.text()), std::pair(feed_result::state::waiting, std::string{"0"}));
+  EXPECT_EQ(found.cause, "a partition has no primary that serves");
+}
+
 TEST(StrongChangeFeed, IsNotCompleteBeyondAPreparedTransaction) {
   feed_call running{{{1, 0, 0, 0, false, {{}}}, true, 100, 5000}, true};
   running.take_survey(0, {{{node_id{}, "n", {feed_mark::kind::source, {}, {}, {1, 4}, {1, 4}, 30}}}, {}});
@@ -174,7 +187,7 @@ TEST(StrongChangeFeed, IsNotCompleteBeyondAPreparedTransaction) {
 }
 
 TEST(FeedCursor, RefusesOrSurvivesEveryChangedByte) {
-  feed_cursor x{9, 3, 2, 1, true, {{true, "key", 77, {{1, 2}, 3, {4, 5}, 6}}, {}}};
+  feed_cursor x{9, 3, 2, 1, true, {{"key", 77, {{1, 2}, 3, {4, 5}, 6}}, {}}, true};
   x.partitions[1].dots.have.add(dot_range{7, 1, 900});
   x.partitions[1].dots.doubtful.add(dot_range{7, 950, 960});
   ASSERT_EQ(feed_cursor::parse(x.text()).value().text(), x.text());
