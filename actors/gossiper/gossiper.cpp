@@ -212,6 +212,7 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
   auto& st = self->state;
   auto keeps_pace =
       shows_life && !st.paces->is_slow(h.from) && protocol::peer_pace{h.pace.verdict} < protocol::peer_pace::slow;
+  auto is_slow = st.paces->is_used_last(h.from);
   if (st.ring_manager)
     self->send(st.ring_manager,
                peer_progress{h.from,
@@ -220,9 +221,9 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
                              {h.stored, h.disk_free},
                              st.relays->reached_by(h.from),
                              h.version >= heartbeat::first_with_id_ranges ? h.reaches : std::vector<node_id>{},
-                             protocol::fitness_of(!h.unfit.empty(), h.drained, !keeps_pace)});
+                             protocol::fitness_of(!h.unfit.empty(), h.drained, !keeps_pace),
+                             is_slow});
   st.env->shared.write().condition.set_incidents(h.from, h.incidents);
-  auto is_slow = st.paces->is_used_last(h.from);
   if (std::tie(p.drained, p.release, p.unfit, p.is_slow) != std::tie(h.drained, h.release, h.unfit, is_slow)) {
     p.is_slow = is_slow;
     st.env->shared.write().leases.set_leaving(h.from, h.drained || !h.unfit.empty());

@@ -375,7 +375,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         s.discovery.peer_epochs[x.node] = x.epoch;
         if (auto peer = s.peers.find(x.node); peer != s.peers.end()) {
           auto collects = peer->second.version >= first_with_one_proposer && !s.env->shared->leases.leaves(x.node);
-          s.roles.proposers->on_heartbeat(x.node, {collects, x.reached, s.now()});
+          s.roles.proposers->on_heartbeat(x.node, {collects, x.reached, s.now(), x.is_late});
           if (peer->second.version < first_with_roll_calls)
             note_epoch_of_older_peer(s, x.node, x.epoch);
         }

@@ -33,7 +33,7 @@ void pass_to_proposer(ring_manager_self self, protocol::proposer_choice::choice 
                       const protocol::roles_by_vnode& roles) {
   auto& st = self->state;
   if (to.node == st.env->self) {
-    st.roles.requests->add(epoch, roles, st.now());
+    st.roles.requests->add(epoch, st.roles.proposers->trusted(st.ring(), roles, st.now()), st.now());
     return propose_requested_roles(self);
   }
   const auto& peer = st.peers.at(to.node);

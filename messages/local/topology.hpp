@@ -66,6 +66,7 @@ struct peer_progress {
   size_t reached = 0;             ///< The number of its peers that it hears.
   std::vector<node_id> reaches{}; ///< Those peers, from protocol::to_id_ranges().
   protocol::fitness state = protocol::fitness::fit;
+  bool is_late = false; ///< Its link has just been late, or it is slow or on probation.
 };
 
 /// Ring manager -> gossiper: of this node's disk.

@@ -59,6 +59,19 @@ node_id proposer_choice::for_peer(const ring& known, const std::set<node_id>& su
   return std::min(self_, first_candidate(known, suspects, now).value_or(self_));
 }
 
+roles_by_vnode proposer_choice::trusted(const ring& known, roles_by_vnode requested, monotonic now) const {
+  auto is_on_time = [&](node_id node) {
+    const auto* peer = heard(node, now);
+    return node == self_ || (peer != nullptr && !peer->is_late);
+  };
+  std::erase_if(requested, [&](const auto& x) {
+    auto before = known.roles.find(x.first);
+    return x.second.in_sync.size() == 1 && !is_on_time(x.second.primary) && before != known.roles.end() &&
+           any_of(before->second.in_sync, is_on_time);
+  });
+  return requested;
+}
+
 const proposer_choice::peer_report* proposer_choice::heard(node_id peer, monotonic now) const {
   auto found = peers_.find(peer);
   return found != peers_.end() && now <= found->second.heard + times_.silence_max ? &found->second : nullptr;

@@ -4,7 +4,7 @@
 // Liveness: a proposer under which no epoch follows is passed over, so every candidate gets a turn, this node included.
 #pragma once
 
-#include "protocol/ring/ring.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <chrono>
 #include <map>
@@ -27,6 +27,7 @@ public:
     bool collects = false; ///< Its release takes requests, and it is neither drained nor unfit.
     size_t reached = 0;    ///< The number of peers that it hears.
     monotonic heard{};
+    bool is_late = false;
   };
   struct choice {
     node_id node{};
@@ -50,6 +51,9 @@ public:
   std::optional<choice> for_own(const ring& known, const std::set<node_id>& suspects, monotonic now);
   /// The proposer for a peer's requests: this node, or a lower one that the peer may not reach.
   node_id for_peer(const ring& known, const std::set<node_id>& suspects, monotonic now) const;
+  /// Leaves out the requests that would make a late or silent peer the only replica in sync, at the cost of one that is
+  /// on time. Nobody could replace that peer. If its reason is real, it gets its turn with another proposer, or itself.
+  roles_by_vnode trusted(const ring& known, roles_by_vnode requested, monotonic now) const;
 
 private:
   struct running_turn {

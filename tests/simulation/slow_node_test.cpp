@@ -180,6 +180,41 @@ TEST(SlowNode, APrimaryWhoseLinksAllStallDoesNotDropBothBackupsAtOnce) {
   }
 }
 
+TEST(SlowNode, ARequestFromAStalledLinkDoesNotLeaveItsSenderAloneInSync) {
+  auto o = default_world::settings(true);
+  for (const auto* name : {"n4", "n5"}) {
+    auto& node = o.cluster.nodes.emplace_back();
+    node.name = node.host = name;
+  }
+  o.cluster.buckets.front().n = 2;
+  o.cluster.buckets.front().min_in_sync = 1;
+  auto roles_in = [](const world& w) { return w.newest_ring().roles.begin()->second; };
+  strong_world first{o};
+  auto before = roles_in(first);
+  before.in_sync.erase(before.primary);
+  auto primary = first.index_of(before.primary), backup = first.index_of(*before.in_sync.begin());
+  o.adjust = [primary](size_t n, node_env& env) {
+    env.config.peers.failover = milliseconds{n == primary ? 900 : 2600};
+  };
+  for (int ms = 700; ms < 1000; ms += 100) { // The primary asks to drop its backup after about a second.
+    strong_world w{o};
+    auto set_links = [&w, primary](auto change) {
+      for (size_t other = 0; other < w.nodes(); ++other)
+        if (other != primary)
+          (w.*change)(primary, other);
+    };
+    w.cut(backup, primary);
+    w.run(milliseconds{ms});
+    set_links(&world::cut);
+    w.run(milliseconds{1200});
+    set_links(&world::heal);
+    w.run(milliseconds{400});
+    set_links(&world::cut);
+    w.run(seconds{10});
+    EXPECT_EQ(w.reply_to(backup, {"SET", "k", "v"}), "OK") << ms;
+  }
+}
+
 TEST(SlowNode, NobodyLosesARoleIfAllLinksAreSlow) {
   default_world w{false};
   auto epoch = w.newest_ring().epoch;
