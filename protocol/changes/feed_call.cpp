@@ -90,10 +90,13 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
   auto lacks_some = [&place](const auto& source) { return !source.mark.clock->covers(place.have); };
   std::stable_partition(x.sources.begin(), x.sources.end(), [&](const auto& source) { return !lacks_some(source); });
   // A cut-off owner may be far behind. The others could then have trimmed what the consumer would need again.
-  if (survey.is_cut_off && !result_.cursor.is_reachable)
+  // A listing cannot end now anyway, and would bring back deleted keys that no earlier cursor gives as gone.
+  auto would_list_stale_keys = result_.cursor.partitions[index].listed && !x.cause.empty();
+  if ((survey.is_cut_off || would_list_stale_keys) && !result_.cursor.is_reachable)
     std::erase_if(x.sources, lacks_some);
   if (x.sources.empty()) {
-    x.cause = "this node reaches no majority, and no owner that has what the consumer was given: use another node";
+    if (survey.is_cut_off)
+      x.cause = "this node reaches no majority, and no owner that has what the consumer was given: use another node";
     return;
   }
   x.backlog = count(x.sources.front().mark.clock->missing_from(place.have));

@@ -14,6 +14,8 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
+#include <tuple>
 
 namespace crema::protocol {
 
@@ -72,6 +74,19 @@ void encode(byte_writer& out, const log_place& x) {
 
 log_place decode_log_place(byte_reader& in) {
   return {{in.varint(), in.varint()}, in.varint(), {in.varint(), in.varint()}, static_cast<uint32_t>(in.varint())};
+}
+
+void feed_cursor::allow_for(const feed_cursor& later) {
+  for (auto&& [x, y] : std::views::zip(partitions, later.partitions)) {
+    if (x.log.seen < y.log.seen)
+      std::tie(x.log.seen, x.log.seal) = std::tie(y.log.seen, y.log.seal);
+    auto seen = x.dots.seen();
+    seen.join(y.dots.seen());
+    x.dots.have.meet(y.dots.have);
+    seen.subtract(x.dots.have);
+    x.dots.doubtful = std::move(seen);
+    x.dots.closed.join(y.dots.closed);
+  }
 }
 
 void feed_cursor::encode(byte_writer& out) const {

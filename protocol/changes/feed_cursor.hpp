@@ -49,6 +49,10 @@ struct feed_cursor {
   std::vector<partition_cursor> partitions{};
   bool is_placed = false; ///< False until all partitions have answered one call. The text is "0" meanwhile.
 
+  /// Keeps the places, and takes over what the reply of a later cursor may show. A consumer that has applied any part
+  /// of that reply can then go back to this cursor. @pre Both are of one bucket.
+  void allow_for(const feed_cursor& later);
+
   void encode(byte_writer& out) const;
   /// Fails `in` if the bytes are malformed. The work is linear in their number.
   static feed_cursor decode(byte_reader& in);

@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <ranges>
 #include <utility>
 
 namespace crema::simulation {
@@ -45,13 +43,6 @@ std::string in_words(const protocol::feed_result& found) {
   return fmt::format("[{}] ({}{})", keys, word_of(found.reached), places);
 }
 
-/// True if the reply has come from an owner that lacks a given write. The earlier cursors are then of no use.
-bool has_stepped_back(const std::string& before, const protocol::feed_cursor& after) {
-  auto lacks_some = [](const auto& x, const auto& y) { return !y.dots.have.covers(x.dots.have); };
-  auto earlier = protocol::feed_cursor::parse(before).value();
-  return std::ranges::contains(std::views::zip_transform(lacks_some, earlier.partitions, after.partitions), true);
-}
-
 /// The keys of one partition, from the disk of its primary or of an owner.
 void add_stored_states(const world& w, const protocol::bucket& bucket, partition_id partition,
                        std::map<std::string, change>& states) {
@@ -83,8 +74,7 @@ void add_stored_states(const world& w, const protocol::bucket& bucket, partition
 void feed_consumers::start() {
   for (const auto& b : w_.newest_ring().buckets)
     if (b.keeps_changes())
-      call_later(all_.emplace_back(consumer{.bucket = b.name, .stores_late = random_.one_in(2)}),
-                 std::chrono::milliseconds{random_.below(20'000)});
+      call_later(all_.emplace_back(consumer{b.name}), std::chrono::milliseconds{random_.below(20'000)});
 }
 
 const protocol::bucket* feed_consumers::bucket_of(const consumer& c) const {
@@ -151,19 +141,21 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
 }
 
 /// The consumer stores its cursor now and then, and sometimes goes back to the stored one with the copy that it has.
+/// As `crema dump --follow` does, it lets the stored cursor allow for the later replies.
 void feed_consumers::move_cursor(consumer& c, const protocol::feed_result& found) {
-  auto may_defer = c.stores_late && !hurries_ && !c.stored.empty() && !has_stepped_back(c.cursor, found.cursor);
+  auto may_defer = !hurries_ && c.stored;
+  if (may_defer)
+    c.stored->allow_for(found.cursor);
   if (may_defer && random_.one_in(12)) {
-    c.has_gone_back = true;
     w_.trace("the consumer of " + c.bucket + " goes back to its stored cursor");
-    c.cursor = c.stored;
+    c.cursor = c.stored->text();
     c.is_at_end = false;
     return;
   }
   c.cursor = found.cursor.text();
   if (c.cursor == "0" || (may_defer && !random_.one_in(5)))
     return;
-  c.stored = c.cursor;
+  c.stored = found.cursor;
   for (; !c.calls.empty() && c.calls.front().first <= found.complete_ms; c.calls.pop_front())
     c.complete = c.calls.front().second;
 }
@@ -173,7 +165,7 @@ bool feed_consumers::may_be_too_old(const consumer& c, const protocol::bucket& b
   if (is(protocol::feed_loss::sharded))
     return bucket.predecessor.has_value();
   if (is(protocol::feed_loss::lost_write))
-    return has_lost_data();
+    return !faults_.losses.empty() || faults_.has_damaged_blocks;
   auto has_fallen_behind = w_.now() - c.complete > std::chrono::milliseconds{bucket.keep_changes_s * 800};
   return has_fallen_behind || bucket.keep_changes_bytes != 0 || w_.has_had_low_disk() || faults_.has_damaged_blocks ||
          faults_.clock_changed(c.node, c.begun, w_.now());
@@ -184,8 +176,7 @@ void feed_consumers::begin_again(consumer& c, const std::string& why) {
   if (const auto* bucket = bucket_of(c); bucket != nullptr && !may_be_too_old(c, *bucket, why))
     w_.report({"a feed goes on", "the consumer of " + c.bucket + " was told: " + why, w_.now()});
   c.cursor = "0";
-  c.stored.clear();
-  c.has_gone_back = false;
+  c.stored.reset();
   c.copy.clear();
   c.calls.clear();
 }
@@ -220,11 +211,7 @@ bool feed_consumers::compare_copies() {
   hurries_ = true;
   std::string wrong;
   for (auto& c : all_) {
-    const auto* bucket = bucket_of(c);
-    // Listings trust scans. A stored cursor cannot know of a lost write that only a later reply has shown.
-    if (bucket != nullptr &&
-        ((bucket->has_primaries() && faults_.has_short_scans) ||
-         (c.has_gone_back && has_lost_data() && !(bucket->has_primaries() && bucket->durability == durability::fsync))))
+    if (bucket_of(c) != nullptr && bucket_of(c)->has_primaries() && faults_.has_short_scans) // Listings trust scans.
       c = {.bucket = c.bucket, .turn = c.turn};
     for (int i = 0; i < tries_max && bucket_of(c) != nullptr && (i == 0 || !wrong.empty()); ++i) {
       c.is_at_end = false;

@@ -24,7 +24,7 @@ private:
   struct consumer {
     std::string bucket; // Its name, which outlives a sharding.
     std::string cursor = "0";
-    std::string stored{}; // An earlier cursor to go back to. Empty: none.
+    std::optional<protocol::feed_cursor> stored{}; // An earlier cursor to go back to.
     std::map<std::string, protocol::change> copy{};
     sim_time begun{};
     sim_time complete{}; // The changes before this time have been given, or lie before its beginning.
@@ -32,7 +32,6 @@ private:
     uint64_t turn = 0;                                 // Counts the calls, so that a late answer is ignored.
     size_t node = 0;
     bool is_at_end = false;
-    bool stores_late = false, has_gone_back = false;
     std::string cause{};
   };
 
@@ -42,7 +41,6 @@ private:
   void take(consumer& c, protocol::feed_result found);
   void move_cursor(consumer& c, const protocol::feed_result& found);
   void begin_again(consumer& c, const std::string& why);
-  bool has_lost_data() const { return !faults_.losses.empty() || faults_.has_damaged_blocks; }
   bool may_be_too_old(const consumer& c, const protocol::bucket& bucket, const std::string& why) const;
   /// Empty: the copy equals the bucket.
   std::string difference(const consumer& c) const;

@@ -112,6 +112,37 @@ TEST_F(ChangeFeed, GivesDeletionsToAConsumerThatGoesBackToItsFirstCursor) {
   EXPECT_TRUE(copy.empty());
 }
 
+TEST_F(ChangeFeed, AStoredCursorThatAllowsForLaterRepliesTellsOfALostWrite) {
+  call(all);
+  auto stored = cursor;
+  owners[0].write({7, 1}, "k", "v");
+  stored.allow_for(call(all).cursor);
+  owners[0] = {};
+  cursor = stored;
+  EXPECT_TRUE(is_too_old(all));
+}
+
+TEST_F(ChangeFeed, AStoredCursorThatAllowsForLaterRepliesRepeatsADeletionThatAnOwnerLacked) {
+  write_everywhere({7, 1}, "k", "old");
+  owners[0].write({7, 2}, "k", "");
+  call(all, 0);
+  auto stored = cursor;
+  stored.allow_for(call({1, 2}).cursor);
+  ASSERT_EQ(copy["k"], "old");
+  cursor = stored;
+  EXPECT_EQ(call(all).reached, feed_result::state::end);
+  EXPECT_TRUE(copy.empty());
+}
+
+TEST(StaleOwner, ListsNothingWhileTheOwnersOfAnAcknowledgedWriteAreAway) {
+  feed_cursor cursor{1, 0, 0, 0, false, {{""}}, true};
+  cursor.partitions[0].dots.have.add(dot{7, 1});
+  feed_call running{{cursor, false, 100, 5000}, false};
+  running.take_survey(0, {{{node_id{}, "n3", {feed_mark::kind::source, dot_clock{}}}}, {"n1", "n2"}, 2});
+  EXPECT_TRUE(running.next_round().empty());
+  EXPECT_EQ(running.finish().reached, feed_result::state::waiting);
+}
+
 TEST_F(ChangeFeed, OutlivesACallAtANodeThatHasBeenCutOffForLong) {
   call(all);
   for (size_t i : {0, 1})
