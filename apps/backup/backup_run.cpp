@@ -347,7 +347,7 @@ bool backup_run::read_bucket(size_t number, const method& how, bucket_saver& sav
   }
   if (!feed.empty()) {
     auto whole = saver.save_changes(scan, feed.front(), covered.unread);
-    if (covered.unread.size() >= number_in(bucket.settings, "w")) // The number is 0 for "local".
+    if (covered.unread.size() >= scan.bucket().least_w)
       covered.lacking = covered.unread;
     return whole;
   }

@@ -1,5 +1,6 @@
 // How a bucket with a change feed is saved.
 #include "apps/backup/bucket_saver.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/feed_client.hpp"
 #include "apps/transfer/import_marker.hpp"
 #include "base/whole_number.hpp"
@@ -190,12 +191,15 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
     }
     if (!nodes_.pace(batch->changes.size()))
       return lost_nodes();
-    if (batch->state != "waiting" || complete_ms >= begun_ms)
+    if (batch->state != "waiting" || complete_ms >= begun_ms) {
       progress_at = clock::now();
-    else if (clock::now() - progress_at > nodes_.patience())
+    } else if (clock::now() - progress_at > nodes_.patience()) {
+      setback_ = setback::cursor_too_old; // A comparison of all keys saves the partitions that can be read.
+      nodes_.shorten_patience(patience_after_gap);
       return fail(batch->cause);
-    else
+    } else {
       std::this_thread::sleep_for(std::chrono::milliseconds{20});
+    }
   }
   for (auto& [place, x] : changes) {
     if (x.what != change::kind::large) {

@@ -3,6 +3,7 @@
 #include "apps/client/any_node.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 
 #include <iostream>
 
@@ -18,11 +19,18 @@ void report_outcome(const std::vector<address>& nodes, const backup_point& x, st
   if (auto except = exceptions_of(x); x.complete && !x.is_partial() && !except.empty())
     words.insert(words.end(), {"EXCEPT", except});
   std::string why;
+  auto is_reported = false;
   node_search search{nodes, call_timeout};
   while (auto node = search.next({"KV.STATUS"})) {
     auto reply = node->call(words);
-    if (reply && !reply->is_error())
-      return;
+    std::string unanswered;
+    auto status = ask(*node, {"KV.STATUS"}, unanswered);
+    if (reply && !reply->is_error()) {
+      if (!status || why_outdated(status->tree).empty())
+        return;
+      is_reported = true; // The other members may not hear of it, so the next address is told too.
+      continue;
+    }
     if (reply && reply->text.starts_with("NOPERM")) {
       why = "the user lacks the right +kv.events";
       break;
@@ -30,15 +38,14 @@ void report_outcome(const std::vector<address>& nodes, const backup_point& x, st
     auto is_older =
         reply && (reply->text.starts_with("ERR unknown command") || reply->text.starts_with("ERR KV.EVENTS takes"));
     why = is_older ? "the nodes run an older release" : reply ? without_code(reply->text) : node->error();
-    std::string unanswered;
-    if (auto status = is_older ? ask(*node, {"KV.STATUS"}, unanswered) : std::nullopt)
+    if (is_older && status)
       for (const auto& m : members_to_ask(status->tree))
         search.also({m.where});
   }
   // A run that has failed for lack of a node has said so already.
   if (why.empty() && x.complete)
     why = search.why();
-  if (!why.empty())
+  if (!why.empty() && !is_reported)
     std::cerr << "the cluster's status does not show this run: " << harmless(why) << "\n";
 }
 

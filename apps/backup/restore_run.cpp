@@ -189,9 +189,9 @@ bool restore_run::choose_point_by_time(uint64_t at_ms) {
                               first != nullptr ? "; the first ended at " + moment_with_zone(first->ended_ms + 999) : "",
                               shell_word(o_.directory)));
   if (!o_.quiet || o_.dry_run)
-    std::cout << fmt::format(
-        "--at is {}: backup {} has all writes before {}, which is {} s earlier, and none after --at\n", wanted,
-        point_->number, moment_with_zone(point_->begun_ms), (at_ms - std::min(at_ms, point_->begun_ms)) / 1000);
+    std::cout << fmt::format("--at is {}: backup {} began at {}, which is {} s earlier, and had ended by then\n",
+                             wanted, point_->number, moment_with_zone(point_->begun_ms),
+                             (at_ms - std::min(at_ms, point_->begun_ms)) / 1000);
   if (partial != nullptr && partial->number > point_->number)
     std::cerr << fmt::format("warning: the later backups up to {} are partial, and are passed over\n", partial->number);
   if (auto next = archive_.damaged().upper_bound(point_->number); next != archive_.damaged().end())

@@ -4,11 +4,13 @@
 #include "apps/dump/cursor_file.hpp"
 #include "apps/dump/key_dumper.hpp"
 #include "apps/dump/text_output.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/feed_client.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "config/json_reader.hpp"
+#include "protocol/changes/feed_cursor.hpp"
 
 #include <fmt/format.h>
 
@@ -77,11 +79,14 @@ private:
     if (stored)
       place_.cursors = stored->cursors;
     CREMA_CHECK(choose_buckets());
-    // A run that was killed may have left half a record.
-    if (stored && stored->output == place_.output && std::filesystem::is_regular_file(o_.output, error) &&
-        std::filesystem::file_size(o_.output, error) > stored->output_bytes)
+    if (stored && stored->output == place_.output && std::filesystem::is_regular_file(o_.output, error)) {
+      if (std::filesystem::file_size(o_.output, error) < stored->output_bytes)
+        return fail(
+            fmt::format("{} is shorter than {} says: move it away to go on in a new file", o_.output, o_.cursor_file));
+      // A run that was killed may have left half a record.
       if (std::filesystem::resize_file(o_.output, stored->output_bytes, error); error)
         return fail("cannot cut off the end of " + o_.output + ": " + error.message());
+    }
     if (!out_.open(o_.output, o_.append || stored, false) || !out_.end_page())
       return fail(out_.error());
     note_output_size();
@@ -105,10 +110,27 @@ private:
         return fail(fmt::format("bucket {} was followed so far, and is now not chosen or without its feed{}",
                                 followed.first, how_to_begin_again()));
       }
-    for (const auto& b : buckets_)
+    for (const auto& b : buckets_) {
+      CREMA_CHECK(require_rights(b));
       place_.cursors.try_emplace(b.name, "0");
+    }
     chosen_at_ = clock::now();
     return {};
+  }
+
+  /// The feed leaves out the keys that the user may not read. KV.RANGE checks the right to all keys with a prefix, and
+  /// does so before it refuses its other arguments.
+  result<void> require_rights(const bucket_facts& b) {
+    auto prefix = o_.match.substr(0, o_.match.find_first_of("*?[\\"));
+    auto told = nodes_.select(b.name) ? nodes_.ask({"KV.RANGE", prefix, "?"}) : std::nullopt;
+    if (!told)
+      return lost();
+    if (!told->text.starts_with("NOPERM"))
+      return {};
+    return fail(
+        fmt::format("bucket {}: the copy could lack keys: {} (allowed: a user with KV.RANGE who may read all keys "
+                    "that begin as --match does)",
+                    b.name, without_code(told->text)));
   }
 
   unexpected lost() const { return fail(interrupted() ? "interrupted" : nodes_.why()); }
@@ -127,8 +149,8 @@ private:
     auto batch = read_feed(nodes_, cursor, options);
     if (batch || is_cluster_lost(batch.error()))
       return batch;
-    return fail("bucket " + b.name + ": " + batch.error().text +
-                (batch.error().why == errc::behind ? how_to_begin_again() : ""));
+    auto is_final = batch.error().why == errc::behind || batch.error().text.starts_with("invalid cursor");
+    return fail("bucket " + b.name + ": " + batch.error().text + (is_final ? how_to_begin_again() : ""));
   }
 
   /// @returns true if the buckets have changed.
@@ -138,6 +160,10 @@ private:
     auto status = nodes_.ask_status();
     if (!status)
       return lost();
+    if (!why_outdated(*status).empty()) { // Another node may reach the members that this one misses.
+      chosen_at_ = clock::now();
+      return nodes_.move_on() ? result<bool>{false} : lost();
+    }
     nodes_.learn(*status);
     CREMA_CHECK(choose_buckets());
     return names() != before;
@@ -157,11 +183,27 @@ private:
     return store(stored_).transform([&first] { return std::move(first); });
   }
 
+  /// The reader of a pipe applies a batch long before its place is stored. So the cursors that a resumed dump may begin
+  /// with learn first what the batch may show. A file is cut back to its cursor instead.
+  result<void> allow_for(const bucket_facts& b, const feed_batch& batch) {
+    if (o_.cursor_file.empty() || (out_.is_file() && !o_.output.empty()) || batch.changes.empty())
+      return {};
+    CREMA_TRY(auto later, protocol::feed_cursor::parse(batch.cursor));
+    for (auto* place : {&stored_, &place_, pending_ ? &pending_->place : nullptr})
+      if (place != nullptr) {
+        CREMA_TRY(auto earlier, protocol::feed_cursor::parse(place->cursors[b.name]));
+        earlier.allow_for(later);
+        place->cursors[b.name] = earlier.text();
+      }
+    return write_cursor_file(o_.cursor_file, stored_);
+  }
+
   result<void> follow() {
-    constexpr std::chrono::seconds choice_interval{10}, rest_max{10};
+    constexpr std::chrono::seconds rest_max{10};
     for (auto progress_at = clock::now();;) {
       auto round = read_round();
       auto is_at_end = round && o_.until_caught_up && round->state == "end";
+      std::chrono::seconds choice_interval{round && round->state == "waiting" ? 1 : 10};
       // A failure may come from a dropped bucket, and the end must not miss a new one.
       if ((!round && !is_cluster_lost(round.error())) || is_at_end || clock::now() > chosen_at_ + choice_interval) {
         CREMA_TRY(auto has_changed, choose_again());
@@ -200,6 +242,11 @@ private:
     uint64_t complete_ms = UINT64_MAX, lag_ms = 0, bytes_before = out_.bytes();
     for (const auto& b : buckets_) {
       CREMA_TRY(auto batch, read_next(b));
+      CREMA_CHECK(allow_for(b, batch));
+      // Under steady load, some transaction is always under way.
+      begun_ms_ = begun_ms_ != 0 ? begun_ms_ : batch.now_ms;
+      if (o_.until_caught_up && batch.state == "waiting" && batch.complete_ms >= begun_ms_)
+        batch.state = "end";
       auto written = write_changes(b, batch.changes);
       if (!written && written.error().why == errc::not_owner)
         return round_outcome{"waiting", written.error().text, true};
@@ -403,7 +450,7 @@ private:
   std::vector<bucket_facts> buckets_;
   followed_place place_, stored_; // After the last whole page, and in the cursor file.
   std::optional<pending_place> pending_;
-  uint64_t delivered_changes_ = 0, changes_ = 0, complete_ms_ = 0;
+  uint64_t delivered_changes_ = 0, changes_ = 0, complete_ms_ = 0, begun_ms_ = 0;
   clock::time_point chosen_at_, stored_at_, shown_at_;
   clock::duration time_of_large_keys_{};
   std::set<std::string> dropped_, unread_; // The buckets and members that have had their warning.

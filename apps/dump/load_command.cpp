@@ -106,6 +106,8 @@ private:
     failures_.add(fmt::format("{} {}: {}", reader_.unit(), number, why));
   }
 
+  bool is_live_stream() const { return follows_ && !in_.is_file(); }
+
   int tell_failures() {
     for (const auto& mark : reader_.marks())
       std::cerr << mark_warning << harmless(mark) << "\n";
@@ -213,6 +215,10 @@ private:
     auto is_live = [now = ms_since_1970()](const auto& v) { return !expired(v.expires_at, now); };
     const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
     follows_ = follows_ || x.what == record::kind::checkpoint;
+    if (is_live_stream()) {
+      refusal_ = "--skip would drop changes: leave it out, because crema dump --follow resumes at its cursor file";
+      interrupt(); // The dump takes what is read for applied.
+    }
     if (bucket != nullptr && !follows_ &&
         (x.part ? x.part->last && !x.part->cancelled && is_live(*x.part) : any_of(x.values, is_live)))
       written_.add(bucket->name, x.key);
@@ -236,10 +242,10 @@ private:
   }
 
   /// `crema dump --follow` stores its cursor once this program has read past a checkpoint. So all earlier lines are
-  /// applied first, and a line that has failed ends the load.
+  /// applied first, and a line that has failed ends the load. A later line has to find the values that it replaces.
   bool take_checkpoint() {
     follows_ = true;
-    if (!collections_.break_off() || !nodes_.finish())
+    if (!collections_.break_off() || !nodes_.finish() || !nodes_.use_majorities())
       return false;
     if (!failures_.shown().empty() || room_.left_out() > 0)
       refusal_ = "the load has stopped, because it would go on without the changes that have failed";
@@ -264,6 +270,9 @@ private:
   }
 
   bool load(uint64_t number, record& x) {
+    if (follows_ && x.what != record::kind::checkpoint && nodes_.find_bucket(bucket_name_of(x)) == nullptr &&
+        !(collections_.break_off() && nodes_.learn_buckets())) // It may have been created since the load began.
+      return false;
     if (x.what != record::kind::state)
       return x.what == record::kind::checkpoint ? take_checkpoint() : remove(number, x);
     auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
@@ -321,8 +330,11 @@ private:
            : interrupted()            ? "interrupted"
            : !reader_.error().empty() ? "cannot read " + o_.file + ": " + reader_.error()
                                       : fmt::format("gave up after {} {}: {}", reader_.unit(), done_, nodes_.why()));
-    std::cerr << fmt::format("{} keys are loaded; to go on: crema load {}{} --skip {}\n", keys_, shell_word(o_.file),
-                             same_options(o_), std::min(done_, skip_max_));
+    if (is_live_stream())
+      std::cerr << fmt::format("{} keys are loaded; to go on, run the dump and the load again\n", keys_);
+    else
+      std::cerr << fmt::format("{} keys are loaded; to go on: crema load {}{} --skip {}\n", keys_, shell_word(o_.file),
+                               same_options(o_), std::min(done_, skip_max_));
     return exit_failure;
   }
 

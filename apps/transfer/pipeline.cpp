@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <charconv>
 #include <thread>
+#include <utility>
 
 namespace crema::cli {
 
@@ -65,7 +66,27 @@ bool pipeline::connect() {
   auto asked = std::find(nodes_.begin(), nodes_.end(), node_->where());
   if (asked != nodes_.end())
     std::rotate(nodes_.begin(), asked + 1, nodes_.end());
-  return true;
+  return set_quorums(*node_);
+}
+
+/// A node of an older release has only the quorums of its buckets.
+bool pipeline::set_quorums(resp_client& connection) {
+  if (!uses_majorities_)
+    return true;
+  auto told = connection.call({"KV.QUORUM", "R", "quorum", "W", "quorum", "PR", "quorum", "PW", "quorum"});
+  if (told && (!told->is_error() || told->text.contains("unknown command")))
+    return true;
+  why_ = told ? without_code(told->text) : connection.error();
+  return false;
+}
+
+bool pipeline::use_majorities() {
+  if (std::exchange(uses_majorities_, true))
+    return true;
+  if (!node_ || !finish())
+    return false;
+  more_.reset();
+  return set_quorums(*node_);
 }
 
 bool pipeline::open() {
@@ -122,6 +143,7 @@ void pipeline::learn(const nlohmann::json& status) {
                         text_in(b, "mode") == "strong", false, text_in(b, "conflict") == "crdt"});
     read_partitions(b, partitions_, buckets_.back());
     buckets_.back().keep_changes_s = number_in(b, "keep_changes_s");
+    buckets_.back().least_w = std::min(number_in(b, "w"), number_in(b.contains("next") ? b["next"] : b, "w"));
     buckets_.back().evicts_expiring =
         number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").starts_with("volatile-");
     if (!buckets_.back().strong && text_in(b, "quorum") == "sloppy")
@@ -179,7 +201,7 @@ void pipeline::open_more_connections() {
   for (auto& all = more_.emplace(); all.size() < more_max;) {
     auto next = std::make_unique<resp_client>(answer_timeout);
     auto selected = next->connect(node_->where()) ? next->call({"SELECT", bucket_}) : std::nullopt;
-    if (!selected || selected->is_error())
+    if (!selected || selected->is_error() || !set_quorums(*next))
       return;
     all.push_back(std::move(next));
   }

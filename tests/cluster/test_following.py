@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -130,7 +131,7 @@ class Backups(FollowCase):
                 seen.add(balances)
         self.assertGreater(len(seen), 2)
         said = self.crema(cluster, "restore", "saved", "--at", f"@{ruined_at:.3f}", "--exact", "--yes")[0].decode()
-        self.assertRegex(said, r"--at is \S+ \S+ \w+ \([+-]\d{4}\): backup \d+ has all writes before")
+        self.assertRegex(said, r"--at is \S+ \S+ \w+ \([+-]\d{4}\): backup \d+ began at")
         self.assertEqual(contents(n1.port), state)
         self.assertIn("--list", self.crema(cluster, "restore", "saved", "--at", "2020-01-01 14:02", code=1)[1])
         self.assertIn("14:02", self.crema(cluster, "restore", "saved", "--at", "14.02h", code=2)[1])
@@ -166,6 +167,26 @@ class Backups(FollowCase):
                        "--exact", "--yes")
             self.assertTrue(contents(node.port, 1) == contents(node.port))
             self.crema(cluster, "ctl", "bucket", "drop", 1, "--yes")
+
+    def test_a_backup_saves_the_partitions_that_can_be_read(self):
+        cluster = self.feeding("plain", n=1, r=1, w=1, sloppy=False)
+        n1, _, n3 = cluster
+        self.crema(cluster, "backup", "saved")
+        n3.kill()
+        cluster.wait_down("n3", SOON)
+        written = {b"%d" % i for i in range(60) if n1.ask("SET", i, 1) == "OK"}
+        self.crema(cluster, "backup", "saved", "--timeout", 2, code=1)
+        target = self.feeding("plain", size=1)
+        self.crema(target, "restore", cluster.directory / "saved")
+        self.assertEqual((set(contents(target["n1"].port)), len(written) > 0), (written, True))
+
+    def test_a_dead_member_stays_lacking_while_w_is_being_raised(self):
+        cluster = self.feeding("talks")
+        self.crema(cluster, "backup", "saved")
+        cluster["n3"].kill()
+        cluster.wait_down("n3", SOON)
+        self.crema(cluster, "ctl", "bucket", "set", "talks", "w=2")
+        self.assertIn(b"except for the last writes of n3", self.crema(cluster, "backup", "saved")[0])
 
     def test_following_needs_the_feed_of_each_bucket_with_keys(self):
         cluster = self.feeding("plain", "one", size=1)
@@ -284,6 +305,69 @@ class Dumps(FollowCase):
         wait_until(lambda: not stored_changes(), SOON, "the cursor file has passed the second key")
         self.assertTrue(contents(port) == contents(cluster["n1"].port))
 
+    def test_a_resumed_dump_tells_of_a_lost_write_that_only_its_reader_has(self):
+        cluster = self.feeding("talks")
+        n1, n2, n3 = cluster
+        _, port = self.redis_server()
+        reader, options = ["redis-cli", "-p", str(port), "--pipe"], ("--format", "resp")
+        self.catch_up(cluster, reader, *options)
+        processes = self.piped(cluster, reader, *options)
+        for node in n2, n3:
+            node.kill()
+        self.write(n1, 0, [("SET", "alone", 1)])
+        wait_until(lambda: contents(port), SOON, "Redis has the write")
+        for process in processes:
+            process.kill()
+            process.wait()
+        n1.kill()
+        shutil.rmtree(n1.entry["data_dir"])
+        cluster.start()
+        dump, _ = self.piped(cluster, reader, "--until-caught-up", *options)
+        self.assertEqual(dump.wait(2 * SOON), 1)
+        self.assertIn("was lost", dump.stderr.read())
+
+    def test_a_standby_writes_to_majorities_and_skips_no_changes(self):
+        source, standby = self.feeding("talks", size=1), self.feeding("talks")
+        self.write(source["n1"], 0, [("SET", "k", 1)])
+        for name in "n2", "n3":
+            standby[name].kill()
+        dump, loader = self.piped(source, self.words(standby, "load", "-", "--timeout", 2), "--until-caught-up")
+        said = loader.stdout.read()
+        self.assertEqual((loader.wait(SOON), "--skip" in said), (1, False), said)
+        dump.wait(SOON)
+        for name in "n2", "n3":
+            standby[name].start()
+        standby.wait_ready()
+        dump, loader = self.piped(source, self.words(standby, "load", "-", "--skip", 2), "--until-caught-up")
+        self.assertIn("--skip would drop changes", loader.stdout.read())
+        dump.wait(SOON)
+        self.catch_up(source, self.words(standby, "load", "-"))
+        self.assertEqual(standby["n2"].ask("KV.GET", "k", "R", "all")[1], [b"1"])
+
+    def test_a_running_load_learns_of_a_new_bucket(self):
+        source, standby = (self.feeding("one", size=1) for _ in range(2))
+        self.write(source["n1"], 0, [("SET", "first", 1)])
+        self.piped(source, self.words(standby, "load", "-"))
+        wait_until(lambda: contents(standby["n1"].port), SOON, "the standby follows")
+        for cluster in standby, source:
+            self.crema(cluster, "ctl", "bucket", "create", "later", "db=5", "keep_changes_s=600")
+        wait_until(lambda: source["n1"].ask("SET", "k", 1, db=5) == "OK", SOON, "the bucket serves")
+        wait_until(lambda: contents(standby["n1"].port, 5), SOON, "the standby has its key")
+
+    def test_it_catches_up_beside_steady_transactions(self):
+        cluster = self.feeding("spread")
+        nodes = list(cluster)
+        with self.load(nodes, 0, transfer), self.load(nodes, 0, transfer) as replies:
+            self.wait_for_more(replies)
+            self.assertIn("caught up", self.crema(cluster, "dump", "--follow", "--until-caught-up")[1])
+
+    def test_it_refuses_a_user_from_whom_the_feed_would_hide_keys(self):
+        cluster = self.feeding("one", size=1)
+        self.write(cluster["n1"], 0, [("MSET", "app:1", 1, "other", 2), ("ACL", "SETUSER", "default", "resetkeys", "~app:*")])
+        words = ("dump", "--follow", "--until-caught-up")
+        self.assertIn("the copy could lack keys", self.crema(cluster, *words, code=1)[1])
+        self.assertIn("caught up after 1 change", self.crema(cluster, *words, "--match", "app:*")[1])
+
     def test_it_outlasts_a_dropped_bucket_and_a_full_cache_and_keeps_the_sibling_that_lasts(self):
         source, standby = (self.feeding("carts", "one", size=1) for _ in range(2))
         node, reader = source["n1"], self.words(standby, "load", "-")
@@ -333,6 +417,10 @@ class Dumps(FollowCase):
         self.assertEqual([x for x in map(json.loads, file.read_text().splitlines()) if "complete_until" not in x],
                          [{"bucket": "one", "key": "a", "value": "1"}, {"bucket": "one", "key": "b", "value": "2"},
                           {"bucket": "one", "key": "a", "gone": True}])
+        whole = file.read_bytes()
+        file.write_bytes(whole[:10])
+        self.assertIn("out is shorter than place says", self.crema(cluster, *words, code=1)[1])
+        file.write_bytes(whole)
         self.assertIn("--match", self.crema(cluster, *words, "--match", "b*", code=1)[1])
         self.crema(cluster, "ctl", "bucket", "set", "one", "keep_changes_bytes=1")
         self.wait_until_too_old(node, json.loads((cluster.directory / "place").read_text())["cursors"]["one"], "left the log")
