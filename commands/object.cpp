@@ -49,16 +49,21 @@ result<reply> object_idletime(const arguments& args, keyspace& keys) {
   return reply::count(uses != nullptr ? uses->idle_seconds_of(args[2]) : 0);
 }
 
-/// Extrapolates from the first elements.
+/// Extrapolates from the first elements of each of eight equal parts.
 uint64_t estimated_bytes(const tree& elements) {
-  constexpr uint64_t samples = 128;
-  uint64_t bytes = 0, seen = 0;
-  elements.visit(0, samples, [&](std::string_view key, std::string_view value) {
-    bytes += key.size() + value.size() + 2;
-    ++seen;
-    return bytes < uint64_t{1} << 20;
-  });
-  return seen == elements.size() ? bytes : bytes / std::max<uint64_t>(seen, 1) * elements.size();
+  constexpr uint64_t parts = 8, samples = 16, sampled_bytes_max = uint64_t{1} << 17;
+  uint64_t total = 0;
+  for (uint64_t i = 0; i < parts; ++i) {
+    uint64_t first = elements.size() * i / parts, count = elements.size() * (i + 1) / parts - first, bytes = 0,
+             seen = 0;
+    elements.visit(first, first + std::min(count, samples), [&](std::string_view key, std::string_view value) {
+      bytes += key.size() + value.size() + 2;
+      ++seen;
+      return bytes < sampled_bytes_max;
+    });
+    total += bytes * count / std::max<uint64_t>(seen, 1);
+  }
+  return total;
 }
 
 } // namespace

@@ -34,6 +34,11 @@ class Replicas(FeedCase):
             self.write(n1, db, [("SADD", "few", "a", "b"), ("SADD", "many", *range(5000))])
             self.assertRegex(self.explained(cluster, "many", "--bucket", name), r"set, 5000 elements, about \d\d")
             self.assertIn({"a", "b"}, [set(x["values"][0]["text"].split()) for x in replicas(n1, "few", db)["replicas"] if x["values"]])
+        cluster["n1"].ask("SETRANGE", "paged", 399_999, "x", db=4)
+        cluster["n1"].ask("SETRANGE", "paged", 0, "beginning", db=4)
+        self.assertIn("beginning", self.explained(cluster, "paged", "--bucket", "one"))
+        cluster["n1"].ask("RPUSH", "uneven", *[1] * 500, *["v" * 5000] * 500, db=4)
+        self.assertAlmostEqual(cluster["n1"].ask("MEMORY", "USAGE", "uneven", db=4), 2_500_000, delta=250_000)
         self.assertIn("no such bucket", self.crema(cluster, "explain", "k", "--bucket", "none", code=1)[1])
 
     def test_a_hint_is_shown_from_its_fallback_to_its_owner_until_it_is_handed_over(self):

@@ -1,6 +1,7 @@
 // What a primary or backup holds, for operators (actors/replica/inspection.hpp).
 #include "actors/modes/strong/strong_rules.hpp"
 #include "actors/replica/inspection.hpp"
+#include "commands/collections/paged_string.hpp"
 #include "commands/table.hpp"
 #include "protocol/modes/strong/records.hpp"
 
@@ -48,7 +49,11 @@ public:
       if (type != commands::value_type::string)
         outline.elements = static_cast<uint64_t>(described.items.at(1).number);
       outline.values.front().bytes = static_cast<uint64_t>(described.items.at(2).number);
-      outline.values.front().text = key_outline::text_of(protocol::change_of_record(key, record));
+      constexpr size_t read_bytes = 1024; // More than an outline shows.
+      outline.values.front().text =
+          type == commands::value_type::string
+              ? key_outline::beginning_of(commands::read_string(keys, keys.find(key), 0, read_bytes))
+              : key_outline::text_of(protocol::change_of_record(key, record));
     } catch (const commands::request_aborted&) { // A copy that is being filled can have a head without its pages.
       outline.values.front().text = "(some of its pages are missing)";
     }
