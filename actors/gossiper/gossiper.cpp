@@ -370,8 +370,10 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](primary_tick) {
         if (note_disk_level(self->state))
           beat_all(self); // Primaries send their entries until they know.
-        if (self->state.leases->on_time())
-          self->delayed_send(self, self->state.leases->interval(), primary_tick{});
+        if (!self->state.leases->on_time())
+          return;
+        self->state.paces->on_awake(now(self), self->state.leases->interval());
+        self->delayed_send(self, self->state.leases->interval(), primary_tick{});
       },
       [self](const peer_linked& x) {
         auto& s = self->state;

@@ -90,9 +90,13 @@ void pace_keeper::tell_verdicts(const std::map<node_id, verdict>& before, monoto
   });
   auto report = protocol::report_slow_peers(*ring_, env_->self, judge_, verdicts_, times_, now);
   protocol::slow_report last;
+  // A tolerated lag has its own beginning. Probation continues the slowness before it.
+  auto has_same_verdict = [&](node_id x) {
+    return (value_or(before, x, verdict{}).pace == peer_pace::quick) == (verdict_on(x).pace == peer_pace::quick);
+  };
   env_->shared.write().condition.change([&](auto& board) {
     for (const auto& [node, cause] : report.members)
-      report.since[node] = value_or(board.slow.since, node, now);
+      report.since[node] = has_same_verdict(node) ? value_or(board.slow.since, node, now) : now;
     last = std::exchange(board.slow, report);
   });
   auto was_slow = [&before](node_id x) { return before.contains(x) && before.at(x).pace >= peer_pace::slow; };

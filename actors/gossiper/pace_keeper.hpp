@@ -25,6 +25,7 @@ public:
   void on_lapse(node_id node, monotonic length, monotonic now);
   /// @param now the time in the heartbeats that follow.
   void on_tick(monotonic now);
+  void on_awake(monotonic now, monotonic again_within) { judge_.on_awake(now, again_within); }
   /// Adds this class's fields to a heartbeat for `node`.
   void fill(node_id node, heartbeat& h);
 

@@ -5,6 +5,8 @@
 #include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "protocol/health/stop_check.hpp"
+#include "protocol/link/awaited_members.hpp"
+#include "protocol/link/reach.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/copysets.hpp"
@@ -48,6 +50,11 @@ std::function<bool(node_id)> who_takes_requests(const node_state& st) {
     auto found = st.peers.find(id);
     return id == st.env->self || (found != st.peers.end() && found->second.takes_requests());
   };
+}
+
+/// True if this node has only just learned of the peer, which may well be running.
+bool is_being_dialled(const node_state::peer& p, protocol::monotonic now) {
+  return !p.up && p.epoch == 0 && now < p.down_since + protocol::awaited_members::patience;
 }
 
 /// Why a change or a failover cannot proceed; empty: that is not the case. @param stall from cure_of_stall().
@@ -94,6 +101,8 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
                     {"not_in_sync", lagging},
                     {"read_only", protocol::ranges(found.read_only)},
                     {"waits_for", cure}});
+    if (!found.without_quorum.empty() && protocol::serves_all_after_failover(*st.ring, b, able))
+      list.back()["fails_over"] = true;
   }
   return list;
 }
@@ -156,8 +165,9 @@ nlohmann::json status_json(node_self self) {
   for (auto p : used)
     for (auto o : owners[p])
       ++owned[o];
-  for (const auto& [vnode, roles] : ring.roles)
-    ++led[roles.primary];
+  for (const auto& b : protocol::listed_buckets(ring)) // The two copies of a sharding count once.
+    for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x)
+      ++led[x->second.primary];
   protocol::monotonic now = self->clock().now().time_since_epoch();
   for (const auto& m : ring.members) {
     auto found = st.peers.find(m.id);
@@ -185,6 +195,8 @@ nlohmann::json status_json(node_self self) {
       members.back()["vacated"] = true;
     if (!p.up)
       members.back()["down_ms"] = in_ms(now - p.down_since);
+    if (is_being_dialled(p, now))
+      members.back()["awaited"] = true;
   }
   nlohmann::json buckets = nlohmann::json::array();
   for (const auto& b : protocol::listed_buckets(ring))
@@ -244,14 +256,18 @@ void add_slow_members(node_self self, nlohmann::json& status, std::map<std::stri
   auto report = st.env->shared->condition.get().slow;
   counters["members_slow"] = report.members.size();
   counters["links_too_slow"] = report.links.empty() ? 0 : 1;
-  for (size_t i = 0; i < st.ring->members.size(); ++i)
-    if (auto cause = report.members.find(st.ring->members[i].id); cause != report.members.end()) {
-      auto& member = status["members"][i];
+  for (size_t i = 0; i < st.ring->members.size(); ++i) {
+    auto& member = status["members"][i];
+    auto cause = report.members.find(st.ring->members[i].id);
+    if (cause != report.members.end()) {
       member["slow"] = cause->second;
       member["slow_ms"] = in_ms(self->clock().now().time_since_epoch() - report.since[cause->first]);
-      if (member["why"].get<std::string>().rfind("too slow: ", 0) == 0) // It has the cause of its first moment.
-        member["why"] = "too slow: " + cause->second;
     }
+    if (member["why"].get<std::string>().starts_with("too slow: ")) // It has the cause of its first moment.
+      member["why"] = cause != report.members.end() ? "too slow: " + cause->second : "too slow at first, then silent";
+    if (report.avoided_by.contains(st.ring->members[i].id))
+      member["avoids_this_node"] = true;
+  }
   if (!report.links.empty())
     status["slow_links"] = report.links;
   auto summary = report.summary(*st.ring);
@@ -390,7 +406,7 @@ struct gathering {
 
 } // namespace
 
-std::string cure_of_stall(const node_state& st) {
+std::string cure_of_stall(const node_state& st, protocol::monotonic now) {
   const auto& ring = *st.ring;
   if (!st.facts.avoided_by.empty() || !(ring.joint() || protocol::is_settling(ring) || ring.sharding))
     return {};
@@ -412,6 +428,8 @@ std::string cure_of_stall(const node_state& st) {
     const auto& name = ring.find(node)->name;
     if (hindered.damaged.contains(node))
       cures.push_back(protocol::cure_of_damage({name}));
+    else if (!is_up(node) && st.peers.contains(node) && is_being_dialled(st.peers.at(node), now))
+      cures.push_back("the first link to " + name);
     else if (!is_up(node))
       down.push_back(name);
     else if (auto fault = st.facts.fault_of(node); !fault.empty())
@@ -440,7 +458,7 @@ void on_status(node_self self, const status_query& query) {
     all->status["strong"] = std::move(strong);
   if (auto cause = protocol::cause_of_outage(*st.ring, st.facts); !cause.empty())
     all->status["cause"] = with_rejections(st, std::move(cause));
-  auto stall = cure_of_stall(st);
+  auto stall = cure_of_stall(st, self->clock().now().time_since_epoch());
   if (auto why = cause_of_block(st, stall); !why.empty())
     all->status["blocked"] = with_rejections(st, std::move(why));
   if (const auto& job = st.ring->sharding; job && job->paused)

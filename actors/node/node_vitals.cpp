@@ -136,7 +136,7 @@ void check_vitals(node_self self) {
     probe_disk(st, now);
   ask_lanes(self, now);
   steer_sentinel_master(self);
-  if (auto stall = cure_of_stall(st); stall != board.stall)
+  if (auto stall = cure_of_stall(st, self->clock().now().time_since_epoch()); stall != board.stall)
     st.env->shared.write().condition.change([&stall](auto& x) { x.stall = std::move(stall); });
   if (fault.why.empty()) { // The log may be on a disk that hangs.
     check_budgets(st, now);

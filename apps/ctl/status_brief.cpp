@@ -22,10 +22,14 @@ constexpr uint64_t usual_lag_ms = 2000;
 json brief_members(std::vector<json> members) {
   for (auto& m : members) {
     m["address"] = address_text(text_in(m, "host"), static_cast<unsigned>(number_in(m, "resp_port")));
+    if (m.contains("down_ms") && m.contains("avoids_this_node"))
+      m["state"] = "leaves this node out";
+    else if (m.contains("down_ms") && m.contains("primaries")) // The ring names it until the failover.
+      m["primaries"] = 0;
     if (m.contains("slow"))
       m["state"] = text_in(m, "state") + ", slow";
-    for (const char* name :
-         {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit", "epoch"})
+    for (const char* name : {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit",
+                             "epoch", "awaited", "avoids_this_node"})
       m.erase(name);
   }
   auto heard = members;

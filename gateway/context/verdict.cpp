@@ -91,8 +91,16 @@ private:
     return x.contains(field) ? std::optional{number_in(x, field)} : std::nullopt;
   }
 
+  bool is_dialling() const {
+    return any_of(members_, [](const json& m) { return m.contains("awaited"); });
+  }
+
   void add_outage() {
-    if (status_.contains("cause"))
+    auto is_up = [](const json& m) { return text_in(m, "state") == "up"; };
+    auto may_be_up = count_if(members_, [&](const json& m) { return is_up(m) || m.contains("awaited"); });
+    if (status_.contains("cause") && is_dialling() && 2 * static_cast<size_t>(may_be_up) > members_.size())
+      add(level::failing, "no majority yet", "this node is still dialling its peers");
+    else if (status_.contains("cause"))
       add_field(level::failing, "cause", "no majority");
     else
       add_field(level::warning, "blocked", "a change is blocked");
@@ -107,23 +115,32 @@ private:
     for (const auto& m : members_)
       up_in_zone[text_in(m, "zone")] += text_in(m, "state") == "up" ? 1 : 0;
     std::map<std::pair<std::string, std::string>, std::vector<json>> groups; // By lost zone, or by reason.
-    for (const auto& m : members_)
-      if (auto zone = text_in(m, "zone"); text_in(m, "state") != "up" && !m.contains("slow")) {
-        auto is_lost = !zone.empty() && up_in_zone[zone] == 0;
+    name_list awaited;
+    for (const auto& m : members_) {
+      if (text_in(m, "state") == "up" || m.contains("slow") || m.contains("avoids_this_node"))
+        continue;
+      auto zone = text_in(m, "zone");
+      auto is_lost = !zone.empty() && up_in_zone[zone] == 0;
+      if (m.contains("awaited"))
+        awaited.push_back(text_in(m, "name"));
+      else
         groups[{is_lost ? zone : "", is_lost ? "" : text_in(m, "why")}].push_back(m);
-      }
+      lacks_members_ = true;
+    }
+    if (!awaited.empty())
+      add(level::warning, names_are(awaited) + " not linked yet");
     for (const auto& [key, group] : groups) {
       name_list names;
       for (const auto& m : group)
         names.push_back(text_in(m, "name"));
+      const auto& latest = *std::ranges::min_element(group, {}, [](const json& m) { return number_in(m, "down_ms"); });
       auto is_zone = !key.first.empty() && names.size() > 1;
       found_.push_back({level::warning, (is_zone ? key.first + " is" : names_are(names)) + " down",
                         fmt::format("{} down: {}",
                                     is_zone ? fmt::format("zone {} ({}) is", key.first, some_names(names, named_max))
                                             : names_are(names, named_max),
                                     text_in(group.front(), "why")),
-                        age_in(group.front(), "down_ms")});
-      lacks_members_ = true;
+                        age_in(latest, "down_ms")});
     }
   }
 
@@ -197,6 +214,16 @@ private:
         add(level::warning, fmt::format("{} is {} behind", text_in(x, "name"), format_duration(lag)));
   }
 
+  /// True if a member has only just been lost, and the others can serve the bucket without it. Requests wait for five
+  /// seconds for that.
+  bool is_failing_over(const json& strong) const {
+    auto is_just_lost = [](const json& m) {
+      constexpr uint64_t wait_ms = 5000;
+      return age_in(m, "slow_ms").value_or(age_in(m, "down_ms").value_or(wait_ms)) < wait_ms;
+    };
+    return field_in(strong, "fails_over") == true && any_of(members_, is_just_lost);
+  }
+
   /// What is wrong with a strong bucket, without the advice that another finding gives.
   std::string trouble_of(const json& strong) const {
     auto keys = [&strong](const char* field) {
@@ -213,7 +240,7 @@ private:
     auto is_said = [&cure](const finding& x) {
       return x.text.contains(cure) || (x.brief == cure.substr(0, cure.find(' ')) + " is slow" && !cure.contains(';'));
     };
-    if (!cure.empty() && none_of(found_, is_said))
+    if (!cure.empty() && !is_dialling() && none_of(found_, is_said))
       parts.push_back("waiting for " + cure);
     return joined(parts, "; ");
   }
@@ -245,6 +272,10 @@ private:
     for (const auto& b : buckets) {
       auto name = text_in(b, "name");
       const auto* row = first_where(strong, [&name](const json& x) { return text_in(x, "bucket") == name; });
+      if (row != nullptr && is_failing_over(*row)) {
+        waiting_.push_back(name);
+        continue;
+      }
       auto lacks_quorum = row != nullptr && !(text_in(*row, "without_quorum") + text_in(*row, "read_only")).empty();
       auto trouble = row != nullptr ? trouble_of(*row) : "";
       auto is_unserved = b.contains("unserved") || (row == nullptr && lacks_members_ && lacks_owners(b));
@@ -310,7 +341,7 @@ private:
         !lacks_members_ && wait.contains("catching up"))
       add(level::note, wait);
     if (auto count = number_in(counters_, "hint_writes"); count > 0)
-      add(level::note, fmt::format("this node keeps {} for owners that could not be reached", counted(count, "write")));
+      add(level::note, fmt::format("this node keeps {} to hand to their owners", counted(count, "write")));
     if (auto count = number_in(status_, "recent_failures"); count > 0)
       add(level::note, fmt::format("{} to this node failed in the last minute", counted(count, "request")));
   }
@@ -324,6 +355,7 @@ private:
                                                                      ? "all buckets"
                                                                      : buckets_in_words(failing_, SIZE_MAX))
                   : has(level::failing) ? "some requests may be refused"
+                  : !waiting_.empty()   ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
                                         : "all buckets still serve";
     if (!causes.empty())
       return fmt::format("{}{}; {}", causes.front(),
@@ -339,6 +371,7 @@ private:
   std::vector<json> members_;
   std::vector<finding> found_;
   name_list failing_; // The buckets that lack a quorum for some keys.
+  name_list waiting_; // Those that only wait for a failover.
   bool lacks_members_ = false, fails_everywhere_ = false;
 };
 

@@ -1,6 +1,7 @@
 #include "gateway/stats/hot_keys.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -32,12 +33,15 @@ void hot_keys::add(bucket_id bucket, std::string_view key, uint64_t requests) {
 
 std::vector<hot_key> hot_keys::end_period(double seconds) {
   constexpr size_t remembered_max = 512, shown_bytes_max = 4096;
-  constexpr double per_second_min = 0.05;
   std::vector<hot_key> all, shown;
   std::lock_guard lock{mutex_};
-  for (const auto& [name, x] : std::exchange(keys_, {}))
-    if (auto rate = (x.per_second + static_cast<double>(x.requests) / seconds) / 2; rate >= per_second_min)
-      all.push_back({name.first, name.second, rate});
+  auto ended = std::exchange(keys_, {});
+  for (auto& [name, x] : ended) {
+    std::shift_right(x.per_second.begin(), x.per_second.end(), 1);
+    x.per_second.front() = static_cast<double>(std::exchange(x.requests, 0)) / seconds;
+    if (auto sum = std::ranges::fold_left(x.per_second, 0.0, std::plus{}); sum > 0)
+      all.push_back({name.first, name.second, sum / periods});
+  }
   std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.per_second > b.per_second; });
   std::map<bucket_id, size_t> rank;
   std::vector<std::vector<const hot_key*>> by_rank(shown_per_bucket); // A busy bucket must not hide the others.
@@ -46,7 +50,7 @@ std::vector<hot_key> hot_keys::end_period(double seconds) {
     if (place < shown_per_bucket)
       by_rank[place].push_back(&x);
     if (keys_.size() < remembered_max || place == 0)
-      keys_[{x.bucket, x.key}].per_second = x.per_second;
+      keys_.insert(ended.extract({x.bucket, x.key}));
   }
   size_t bytes = 0;
   for (const auto& row : by_rank)

@@ -3,6 +3,7 @@
 
 #include "base/types.hpp"
 
+#include <array>
 #include <map>
 #include <mutex>
 #include <random>
@@ -38,17 +39,17 @@ struct hot_key {
 class hot_keys {
 public:
   static constexpr size_t key_bytes_max = 1024; ///< Longer keys are not counted.
-  static constexpr size_t shown_per_bucket = 10;
+  static constexpr size_t shown_per_bucket = 10, periods = 4;
 
   void add(bucket_id bucket, std::string_view key, uint64_t requests);
-  /// Ends a period of this length. Each period counts as much as all earlier ones together.
+  /// Ends a period of this length. The rates are the means of the last `periods`.
   /// @returns the busiest keys of each bucket, within a few KB.
   std::vector<hot_key> end_period(double seconds);
 
 private:
   struct use {
-    uint64_t requests = 0; // In this period.
-    double per_second = 0; // Before it.
+    uint64_t requests = 0;                    // In this period.
+    std::array<double, periods> per_second{}; // In those before it, the newest first.
   };
 
   std::mutex mutex_;

@@ -48,6 +48,8 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
       report.members[node] = x.cause;
     else if (x.pace == peer_pace::probation && !known.roles.empty())
       report.members[node] = "on probation until it has been well for a while (last seen: " + x.cause + ")";
+    else if (x.is_own_pause)
+      report.members[self] = x.cause;
     else if (x.lag.count() > 0 && !known.roles.empty())
       report.members[node] = "it answers after " + std::to_string(x.lag / std::chrono::milliseconds{1}) +
                              " ms, which its leases tolerate, so strong requests wait for it";
@@ -56,7 +58,8 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
       report.avoided_by.insert(node);
       avoiding.push_back(member->name);
       own_cause = x.cause.empty() ? own_cause : " (" + x.cause + ")";
-    } else if (x.pace < peer_pace::slow && !x.is_left_to_peer && x.lasting_delay > times.round_trip_max()) {
+    } else if (x.pace < peer_pace::slow && !x.is_left_to_peer && !x.is_own_pause &&
+               x.lasting_delay > times.round_trip_max()) {
       distant.push_back(member->name);
       longest = std::max(longest, x.lasting_delay);
     }

@@ -85,4 +85,9 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
   return 2 * served > ring.partitions();
 }
 
+bool serves_all_after_failover(const ring& ring, const bucket& bucket, const std::set<node_id>& up) {
+  auto vnodes = strong_vnodes(ring, bucket);
+  return count_served(ring, vnodes, up) == vnodes.size();
+}
+
 } // namespace crema::protocol

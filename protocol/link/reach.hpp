@@ -18,4 +18,7 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
 bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up,
                    std::optional<node_id> from = std::nullopt);
 
+/// Whether that holds for all partitions of a strong bucket.
+bool serves_all_after_failover(const ring& ring, const bucket& bucket, const std::set<node_id>& up);
+
 } // namespace crema::protocol

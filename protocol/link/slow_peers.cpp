@@ -18,6 +18,10 @@ std::string delay_in_words(std::chrono::nanoseconds x) {
   return std::to_string(x / std::chrono::milliseconds{1}) + " ms";
 }
 
+std::string pause_in_words(const char* whose, std::chrono::nanoseconds x) {
+  return std::string{whose} + " process stalls for " + delay_in_words(x) + " (lack of CPU, or pauses)";
+}
+
 } // namespace
 
 void slow_peers::on_linked(node_id node, uint64_t incarnation) {
@@ -45,6 +49,16 @@ bool slow_peers::is_late(const peer& p, monotonic now) const {
          (p.late_at && now < *p.late_at + interval_of(p) + remembered);
 }
 
+void slow_peers::on_awake(monotonic now, monotonic again_within) {
+  auto gap = now - std::exchange(awake_at_, now).value_or(now);
+  if (gap.count() > 0 && now > awake_due_ + limits_.slow / 3) {
+    own_pauses_recur_ = now - gap < own_pause_ended_ + 4 * limits_.interval;
+    own_pause_ = gap;
+    own_pause_ended_ = now;
+  }
+  awake_due_ = awake_due_ > now ? std::min(awake_due_, now + again_within) : now + again_within;
+}
+
 void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const {
   const auto& x = p.last;
   auto has_paused = 2 * (sending_gap - interval_of(p)) > p.delay;
@@ -52,10 +66,12 @@ void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const
   // A pause also holds up the heartbeats that the process had queued, which looks like a slow link.
   if (!has_paused && !x.narrow_rate && p.paused_at && p.heard < *p.paused_at + pause_remembered)
     return;
+  p.is_own_pause =
+      !x.narrow_rate && !has_paused && p.heard < own_pause_ended_ + pause_remembered && 2 * own_pause_ > p.delay;
   if (x.narrow_rate)
     p.cause = "the link carries only " + std::to_string(*x.narrow_rate / 1000) + " KB/s";
-  else if (has_paused)
-    p.cause = "its process stalls for " + delay_in_words(sending_gap) + " (lack of CPU, or pauses)";
+  else if (has_paused || p.is_own_pause)
+    p.cause = has_paused ? pause_in_words("its", sending_gap) : pause_in_words("this node's", own_pause_);
   else if (2 * x.round_trip < p.delay)
     p.cause = "the link stalls for " + delay_in_words(p.delay) + " (packet loss or congestion)";
   else if (4 * gap > interval_of(p) || p.cause.empty()) // The burst after a stall says nothing new.
@@ -63,6 +79,7 @@ void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const
 }
 
 bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
+  on_awake(now, limits_.interval);
   auto& p = peers_[node];
   // Heavy packet loss ends connections, and then few heartbeats arrive. So the time without one counts as a pause.
   if (auto outage = x.sent - p.last.sent; !p.heard && p.late_at && outage > limits_.down) {
@@ -100,7 +117,8 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
     p.late_delay = late ? p.delay : monotonic{};
     name_cause(p, gap, sending_gap);
   }
-  if (x.leaves_verdict && !p.slow.persists() && !(p.paused_at && now < *p.paused_at + pause_remembered))
+  if (x.leaves_verdict && !p.slow.persists() && !p.is_own_pause &&
+      !(p.paused_at && now < *p.paused_at + pause_remembered))
     p.cause = "the link is congested";
   auto is_new_silence = p.delay > limit * 3 / 2 && delay_before <= limit * 3 / 2;
   if (is_new_silence || (late && p.trial.lasts(now)))
@@ -193,6 +211,7 @@ void slow_peers::judge(peer& p, std::optional<monotonic> majority, bool is_stead
 }
 
 std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool may_be_narrow) {
+  on_awake(now, limits_.interval);
   auto majority = majority_delay(now);
   // A verdict that stands needs less, so that one late heartbeat of a third node does not end it.
   auto has_majority_without = [&](lateness peer::* kind) {
@@ -215,10 +234,16 @@ std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool m
         p.lag_reported_until = now + lag_report_min;
       x.lag = others_keep_up && now < p.lag_reported_until ? p.lag : monotonic{};
       x.lasting_delay = p.slow.persists() ? p.late_delay : monotonic{};
+      x.cause = p.cause;
+      auto lags_by_own_pauses =
+          x.lag.count() > 0 && x.lag < 2 * own_pause_ && own_pauses_recur_ && now < own_pause_ended_ + lag_report_min;
+      x.is_own_pause = (p.is_own_pause && p.slow.persists()) || lags_by_own_pauses;
+      if (lags_by_own_pauses && p.pace == peer_pace::quick)
+        x.cause = pause_in_words("this node's", own_pause_);
     }
     if (x.pace != peer_pace::quick || x.told != peer_pace::quick || x.is_excused || x.is_left_to_peer ||
         (x.lasting_delay + x.lag).count() > 0)
-      verdicts.emplace(node, std::move(x)).first->second.cause = p.heard ? p.cause : "";
+      verdicts.emplace(node, std::move(x));
   }
   return verdicts;
 }

@@ -48,7 +48,8 @@ public:
     monotonic lasting_delay{};         ///< Zero unless the link stays late.
     monotonic lag{}; ///< Not zero: the lasting delay of a link that is not late, but far behind the majority.
     bool is_left_to_peer = false; ///< This node may be the slow one, and asks for the peer's verdict.
-    std::string cause{};          ///< Empty without a connection.
+    std::string cause{};          ///< Empty while the peer is silent.
+    bool is_own_pause = false;    ///< The cause is a pause of this node's process.
 
     /// If both ends find each other slow, their majorities share a node, which relays their requests faster.
     bool is_down() const { return std::max(pace, told) == peer_pace::down || std::min(pace, told) >= peer_pace::slow; }
@@ -69,6 +70,9 @@ public:
   bool on_heartbeat(node_id node, const sample& x, monotonic now);
   /// Called when the peer grants a lease again after it has lapsed. Heartbeats are too rare to show each such silence.
   void on_lapse(node_id node, monotonic length, monotonic now) { note_silence(peers_[node], length, now); }
+  /// Notes a pause of this node's own process, which makes every heartbeat look late. Ticks and heartbeats show only
+  /// pauses above their interval. @param again_within the time until the caller's next call.
+  void on_awake(monotonic now, monotonic again_within);
   /// Called at least once per interval. @returns the verdicts on the peers that are not simply quick.
   /// @param may_be_narrow from narrow_links. This node then lets the peer give its verdict first.
   std::map<node_id, verdict> on_tick(monotonic now, bool may_be_narrow = false);
@@ -99,6 +103,7 @@ private:
     probation trial;
     peer_pace pace = peer_pace::quick;
     std::string cause;
+    bool is_own_pause = false;
   };
   /// The consequences of signs that this node is the slow one.
   struct self_doubt {
@@ -126,6 +131,9 @@ private:
   limits limits_;
   std::set<node_id> voters_, remote_;
   std::map<node_id, peer> peers_;
+  std::optional<monotonic> awake_at_;
+  monotonic awake_due_{}, own_pause_{}, own_pause_ended_{};
+  bool own_pauses_recur_ = false;
 };
 
 } // namespace crema::protocol

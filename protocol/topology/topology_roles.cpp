@@ -227,8 +227,11 @@ strong_condition condition_of(const ring& now, const bucket& bucket, const std::
     if (read_only)
       found.read_only.push_back(vnode.partition);
     auto all_down = none_of(in_sync, is_up);
-    for (auto node : now.holders_of(vnode.partition, bucket))
-      if (!is_up(node) && !is_gone(now, node) && (all_down ? in_sync.contains(node) : read_only || x->second.unsure()))
+    auto holders = now.holders_of(vnode.partition, bucket);
+    auto lacks_holders = read_only && std::cmp_less(count_if(holders, is_up), min_in_sync(now, vnode));
+    for (auto node : holders)
+      if (!is_up(node) && !is_gone(now, node) &&
+          (all_down ? in_sync.contains(node) : lacks_holders || x->second.unsure()))
         found.awaited.insert(node);
     for (auto node : owners_to_be(now, vnode))
       if (!in_sync.contains(node))

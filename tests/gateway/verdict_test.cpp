@@ -72,6 +72,40 @@ TEST_F(Verdict, NeverSaysThatBucketsServeWhileRequestsFail) {
   }
 }
 
+TEST_F(Verdict, SaysThatRequestsWaitOnlyWhileAFailoverCanStillServeThem) {
+  take_down(1);
+  status["strong"][0].update({{"without_quorum", "0-7"}, {"fails_over", true}});
+  EXPECT_EQ(first_line(), "warning: n2 is down; requests wait for a failover in bucket shop");
+  status["members"][1]["down_ms"] = 6000;
+  EXPECT_EQ(first_line(), "failing: n2 is down; requests fail in bucket shop");
+}
+
+TEST_F(Verdict, CallsNoMemberDownThatIsBeingDialledOrLeavesThisNodeOut) {
+  take_down(1);
+  status["members"][1]["awaited"] = true;
+  EXPECT_EQ(first_line(), "warning: n2 is not linked yet; all buckets still serve");
+  status["members"][1].erase("awaited");
+  status["members"][1]["avoids_this_node"] = true;
+  status["members"][0]["slow"] = "this node is left out by n2";
+  EXPECT_EQ(first_line(), "warning: n1 is slow; all buckets still serve");
+}
+
+TEST_F(Verdict, AdvisesNoForceWhileThePeersAreBeingDialled) {
+  status["cause"] = "no majority: start them, or force an epoch";
+  for (size_t i = 1; i < 6; ++i) {
+    take_down(i);
+    status["members"][i]["awaited"] = true;
+  }
+  EXPECT_EQ(findings().at(0)["text"], "no majority yet: this node is still dialling its peers");
+}
+
+TEST_F(Verdict, GivesSeveralMembersTheTimeForWhichAllHaveBeenDown) {
+  take_down(0);
+  take_down(2);
+  status["members"][2]["down_ms"] = 1000;
+  EXPECT_EQ(findings().at(0)["age_ms"], 1000);
+}
+
 TEST_F(Verdict, FailsABucketOfWhichOnePartitionHasTooFewOwners) {
   take_down(1);
   for (const auto* settings :

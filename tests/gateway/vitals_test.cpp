@@ -83,5 +83,13 @@ TEST(HotKeys, EstimatesTheRateOfAPopularKeyFromFewSamples) {
   EXPECT_EQ(sampler.weight_of_next(61'000'000), 1U) << "a request after the load stands only for itself";
 }
 
+TEST(HotKeys, GivesTheMeanOfTheLastFourPeriods) {
+  hot_keys keys;
+  keys.add(1, "k", 100'000);
+  for (size_t i = 0; i < hot_keys::periods; ++i)
+    EXPECT_DOUBLE_EQ(keys.end_period(5).at(0).per_second, 5000);
+  EXPECT_TRUE(keys.end_period(5).empty());
+}
+
 } // namespace
 } // namespace crema::gateway::resp::vitals_test

@@ -30,6 +30,10 @@ function stateOf(m) {
     return ["warn", "! down, vacated"];
   if (m.state !== "up" && m.slow)
     return ["bad", "✕ too slow, and left out"];
+  if (m.state !== "up" && m.avoids_this_node)
+    return ["warn", "! leaves this node out"];
+  if (m.awaited)
+    return ["warn", "! not linked yet"];
   if (m.state !== "up")
     return ["bad", m.state === "down" ? `✕ down for ${duration(m.down_ms)}` : "✕ not seen"];
   if (m.unfit)
@@ -65,7 +69,7 @@ function showChoices(id, members) {
       showGraphs();
       showRing();
       $(id).querySelector("[aria-pressed=true]")?.focus();
-    }, swatch(m.colour), m.name + (m.state === "up" ? "" : " (down)"));
+    }, swatch(m.colour), m.name + (m.state === "up" || m.avoids_this_node ? "" : " (down)"));
     $(id).replaceChildren(...zones.map(zone => element("div", {},
       ...(zones.length > 1 || zone ? [element("h3", {}, zone ? `Zone ${zone}` : "No zone")] : []),
       ...members.filter(x => x.zone === zone).map(choice))));

@@ -54,6 +54,40 @@ TEST_F(SlowPeers, ALastingDelayMakesAPeerSlowAndALongerOneDown) {
   EXPECT_FALSE(shows_life);
 }
 
+TEST_F(SlowPeers, ASlowPeerThatFallsSilentHasNoCauseAnyMore) {
+  EXPECT_EQ(run(4s, 1ms, 520ms), peer_pace::slow);
+  run(3s, 1ms, silent);
+  EXPECT_EQ(verdicts[c].cause, "");
+}
+
+TEST_F(SlowPeers, ANodeThatPausesNamesItsOwnProcess) {
+  auto sent = now;
+  for (int pauses = 0; pauses < 10; ++pauses) {
+    now += 750ms;
+    while (sent < now) // The heartbeats have waited in the socket.
+      for (sent += 250ms; auto peer : {b, c})
+        judge.on_heartbeat(peer, {sent, 1ms + (now - sent)}, now);
+    verdicts = judge.on_tick(now);
+  }
+  EXPECT_EQ(verdicts[c].cause, "this node's process stalls for 750 ms (lack of CPU, or pauses)");
+  EXPECT_TRUE(verdicts[c].is_own_pause);
+}
+
+TEST_F(SlowPeers, PausesOfThisNodeBetweenItsTicksAreNoLagOfItsPeers) {
+  for (int pauses = 0; pauses < 20; ++pauses) {
+    for (int ticks = 0; ticks < 5; ++ticks)
+      judge.on_awake(now += 50ms, 50ms);
+    judge.on_heartbeat(b, {now, 1ms}, now);
+    judge.on_heartbeat(c, {now, 255ms}, now);
+    now += 250ms;
+    judge.on_heartbeat(b, {now, 1ms}, now);
+    judge.on_heartbeat(c, {now, 255ms}, now);
+    verdicts = judge.on_tick(now);
+  }
+  EXPECT_EQ(verdicts[c].cause, "this node's process stalls for 250 ms (lack of CPU, or pauses)");
+  EXPECT_TRUE(verdicts[c].is_own_pause);
+}
+
 TEST_F(SlowPeers, APeerBelowTheLimitIsReportedIfItIsFarBehindTheOthers) {
   EXPECT_EQ(run(4s, 1ms, 300ms), peer_pace::quick);
   EXPECT_EQ(verdicts[c].lag, 300ms);
