@@ -87,6 +87,15 @@ void sync_planner::forget_departed() {
   }
 }
 
+void sync_planner::forget_lost_dots(node_id node, const vnode_note& next) {
+  const auto* before = node == m_.self ? m_.note_of(node, next.id) : m_.mirrored(node, next.id);
+  if (before == nullptr || !before->damaged() || next.clock.covers(before->clock))
+    return;
+  lags_.restart_round();
+  if (auto x = planners_.find(next.id); x != planners_.end())
+    x->second.collection.restart_round();
+}
+
 void sync_planner::changed(vnode_id vnode) {
   dirty_.insert(vnode);
   for (auto& [node, x] : untold_)
@@ -95,6 +104,7 @@ void sync_planner::changed(vnode_id vnode) {
 
 void sync_planner::set_own(vnode_note note, vnode_facts facts) {
   auto id = note.id;
+  forget_lost_dots(m_.self, note);
   const auto& v = m_.own[id] = own_vnode{std::move(note), facts};
   if (facts.has_due_entries || (v.role == vnode_role::owner && v.clock.has_gaps()))
     watched_.insert(id);
@@ -171,6 +181,7 @@ void sync_planner::begin_mirror(node_id peer, uint64_t incarnation) {
 
 void sync_planner::set_peer(node_id peer, vnode_note note) {
   auto id = note.id;
+  forget_lost_dots(peer, note);
   const auto* known = m_.mirrored(peer, id);
   if (note.role == vnode_role::temporary && (known == nullptr || known->role != vnode_role::temporary))
     untold_[peer].vnodes.insert(id); // A fallback needs this node's clock before it can drop its hints.

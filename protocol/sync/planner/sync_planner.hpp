@@ -114,6 +114,8 @@ private:
   void set_time(node_id node, timestamp latest, uint64_t wall_ms);
   void changed(vnode_id vnode);
   void forget_departed();
+  /// A damaged vnode gives up the dots that it has lost, so no round may go on waiting for them.
+  void forget_lost_dots(node_id node, const vnode_note& next);
   /// @returns true if nothing is left to do until a report or the ring changes.
   bool plan_copies(const own_vnode& v, std::chrono::nanoseconds now, const hold_back* hold, sync_plan& out);
 

@@ -1174,6 +1174,25 @@ TEST_F(SyncPlanner, TellsWhatIsSettledInBucketsWithSessions) {
   EXPECT_EQ(planner.settled().until, 15U);
 }
 
+TEST_F(SyncPlanner, SettlesWithoutTheWritesThatADamagedOwnerHasGivenUp) {
+  auto ring = *make_ring();
+  ring.buckets.front().mode = *mode_named("causal");
+  planner.on_ring(std::make_shared<const protocol::ring>(ring));
+  auto kept = clock({{ra, 1, 1}});
+  auto round = [&](const vnode_note& of_b, timestamp time) {
+    planner.set_own(owner(kept), {});
+    planner.set_own_time(time, 1);
+    planner.set_peer(b, of_b);
+    planner.set_peer(c, owner(kept));
+    for (auto peer : {b, c, d})
+      planner.set_peer_time(peer, time, 1, 0);
+    planner.plan(now);
+    return planner.settled_here().until;
+  };
+  EXPECT_EQ(round(owner(clock({{ra, 1, 2}}), vnode_state::damaged), 10), 0U);
+  EXPECT_EQ(round(owner(kept), 20), 20U);
+}
+
 TEST_F(SyncPlanner, OpensACopyWhenAllOthersAreEmptyOrGone) {
   auto ring = *make_ring();
   ring.members[2].state = member_state::gone;
