@@ -371,7 +371,7 @@ private:
   std::vector<json> members_;
   std::vector<finding> found_;
   name_list failing_; // The buckets that lack a quorum for some keys.
-  name_list waiting_; // Those that only wait for a failover.
+  name_list waiting_; // The buckets whose requests only wait for a failover.
   bool lacks_members_ = false, fails_everywhere_ = false;
 };
 

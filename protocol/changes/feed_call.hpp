@@ -4,8 +4,8 @@
 //
 // The survey fixes a *goal* for each partition, which covers every write that was acknowledged before the call.
 // Invariant: the time of a partition advances only when the cursor has reached that goal.
-// Invariant: no key is given before all partitions have a place. Every cursor that a consumer may have stored then
-// leads to the later changes of each key that it was given, however many replies it has applied since.
+// Invariant: no key is given before all partitions have a place, so the log after any stored cursor names the keys that
+// are deleted later.
 #pragma once
 
 #include "protocol/changes/feed_page.hpp"
