@@ -7,10 +7,12 @@ namespace crema::protocol {
 namespace {
 
 /// A refill from the owner that has every write of this vnode that any other member has. If there is none because
-/// another owner is damaged too, the copies are pooled. Nothing: a member is away, so a better copy can still come.
+/// another owner is damaged too, the copies are pooled. Nothing: a member is away or is being refilled, so a better
+/// copy can still come.
 std::optional<refill_task> last_resort_of(const sync_mirror& m, const own_vnode& v) {
   dot_clock elsewhere;
   std::vector<node_id> copies, damaged;
+  auto may_be_repaired = false;
   for (const auto& x : m.ring->members) {
     if (x.id == m.self || m.is_gone(x.id))
       continue;
@@ -22,6 +24,7 @@ std::optional<refill_task> last_resort_of(const sync_mirror& m, const own_vnode&
     elsewhere.join(note->clock);
     if (note->damaged())
       damaged.push_back(x.id);
+    may_be_repaired = may_be_repaired || (note->damaged() && note->copying);
     if (note->damaged() || (note->role == vnode_role::owner && !note->clock.empty()))
       copies.push_back(x.id);
   }
@@ -29,7 +32,7 @@ std::optional<refill_task> last_resort_of(const sync_mirror& m, const own_vnode&
   for (auto owner : m.holders_of(v.id)) // The own copy is damaged, and so is never chosen.
     if (const auto* note = m.note_of_linked(owner, v.id); note && !note->damaged() && note->clock.covers(elsewhere))
       return refill_task{v.id, owner, false, true};
-  if (damaged.empty())
+  if (damaged.empty() || may_be_repaired)
     return std::nullopt;
   return refill_task{v.id, damaged.front(), false, false, std::move(copies)};
 }
@@ -85,21 +88,27 @@ void transfer_planner::plan_damaged(const sync_mirror& m, const own_vnode& v, st
                                     sync_plan& out) {
   constexpr std::chrono::milliseconds pause_step{250};
   constexpr size_t pause_steps_max = 40;
-  if (std::exchange(failures_waited_, failures_) != failures_)
-    next_try_ = now + pause_step * std::min(failures_, pause_steps_max);
-  if (now < next_try_)
-    return;
   std::vector<node_id> sources, partial, unfilled;
   for (const auto& [node, p] : m.peers)
     if (const auto* note = m.note_of_linked(node, v.id); note != nullptr && note->role != vnode_role::none)
       (note->whole() ? sources : note->gives() || note->damaged() ? partial : unfilled).push_back(node);
+  // A copy that has returned or been repaired may repair this one, also by way of a third, so the count begins again.
+  if (std::pair copies{sources, partial}; std::exchange(copies_tried_, copies) != copies) {
+    failures_before_copies_ = failures_waited_ = failures_;
+    next_try_ = std::min(next_try_, now + pause_step);
+  }
+  auto tries = failures_ - failures_before_copies_;
+  if (std::exchange(failures_waited_, failures_) != failures_)
+    next_try_ = now + pause_step * std::min(tries, pause_steps_max);
+  if (now < next_try_)
+    return;
   if (!m.all_closed(v.id)) // An empty source would make this vnode forget writes that an absent owner can confirm.
     unfilled.clear();
   for (const auto* more : {&partial, &unfilled})
     if (failures_ >= sources.size())
       sources.insert(sources.end(), more->begin(), more->end());
   // The last resort takes turns with the others, because its copy may be refused too.
-  if (auto last = failures_ > sources.size() && failures_ % 2 == 0 ? last_resort_of(m, v) : std::nullopt)
+  if (auto last = tries > sources.size() && failures_ % 2 == 0 ? last_resort_of(m, v) : std::nullopt)
     out.refills.push_back(std::move(*last));
   else
     plan_refill(m, v, std::move(sources), out);

@@ -36,6 +36,9 @@ private:
   size_t failures_past_ = 0;   // Earlier failures, which no longer affect the choice of a source.
   size_t failures_waited_ = 0; // The failure count at a damaged vnode's last backoff.
   std::chrono::nanoseconds next_try_{};
+  /// The whole and the partial copies that a damaged vnode can ask, and the failure count when they last changed.
+  std::pair<std::vector<node_id>, std::vector<node_id>> copies_tried_;
+  size_t failures_before_copies_ = 0;
   /// The distance of the last source, until the vnode lacks nothing. Farther sources are next, or else a busy neighbour
   /// could keep their writes out for ever.
   std::optional<uint32_t> synced_rank_;

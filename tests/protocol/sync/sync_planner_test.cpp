@@ -1193,6 +1193,36 @@ TEST_F(SyncPlanner, SettlesWithoutTheWritesThatADamagedOwnerHasGivenUp) {
   EXPECT_EQ(round(owner(kept), 20), 20U);
 }
 
+/// Pooling puts sound keys in doubt, so the copies first get their turn to repair each other.
+TEST_F(SyncPlanner, PoolsNoCopiesWhileOneThatHasReturnedMayRepairTheOthers) {
+  auto damaged = owner(clock({{ra, 1, 1}}), vnode_state::damaged);
+  planner.set_own(damaged, {});
+  planner.set_peer(c, damaged);
+  planner.unlinked(b);
+  std::chrono::nanoseconds time = now;
+  auto pools_within = [&](int tries) {
+    for (auto end = time + std::chrono::minutes{5}; tries > 0 && time < end; time += std::chrono::milliseconds{250})
+      for (const auto& task : planner.plan(time).refills) {
+        if (!task.pooled.empty())
+          return true;
+        planner.failed(v);
+        --tries;
+      }
+    return false;
+  };
+  EXPECT_FALSE(pools_within(11)) << "b is away";
+  planner.linked(b);
+  planner.begin_mirror(b, 2);
+  planner.set_peer(b, damaged);
+  EXPECT_FALSE(pools_within(3)) << "b has only just returned";
+  auto refilling = damaged;
+  refilling.copying = true;
+  planner.set_peer(b, refilling);
+  EXPECT_FALSE(pools_within(10)) << "b is being refilled";
+  planner.set_peer(b, damaged);
+  EXPECT_TRUE(pools_within(2));
+}
+
 TEST_F(SyncPlanner, OpensACopyWhenAllOthersAreEmptyOrGone) {
   auto ring = *make_ring();
   ring.members[2].state = member_state::gone;
