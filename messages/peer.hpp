@@ -300,7 +300,8 @@ struct heartbeat {
         since(first_with_damage_reports, x.version, x.incidents.restarts),
         since(first_with_slow_nodes, x.version, x.wants_padding),
         since(first_with_victim_offers, x.version, x.victim_offers),
-        since(first_with_slow_nodes, x.version, x.leaves_verdict));
+        since(first_with_slow_nodes, x.version, x.leaves_verdict),
+        since(first_with_lag_notes, x.version, x.pace.sees_lag));
   }
 };
 

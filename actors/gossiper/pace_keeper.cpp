@@ -86,7 +86,7 @@ void pace_keeper::tell_verdicts(const std::map<node_id, verdict>& before, monoto
     for (const auto& [node, x] : before)
       leases.set_pace(node, {});
     for (const auto& [node, x] : verdicts_)
-      leases.set_pace(node, {x.pace, x.told >= peer_pace::slow, x.is_excused, x.lag.count() > 0});
+      leases.set_pace(node, {x.pace, x.told >= peer_pace::slow, x.is_excused, x.lag.count() > 0 || x.lags_elsewhere});
   });
   auto report = protocol::report_slow_peers(*ring_, env_->self, judge_, verdicts_, times_, now);
   protocol::slow_report last;
@@ -114,6 +114,7 @@ void pace_keeper::fill(node_id node, heartbeat& h) {
   h.pace.interval_ms = static_cast<uint32_t>(env_->config.peers.heartbeat.count());
   h.pace.limit_ms = static_cast<uint32_t>(limits().slow / std::chrono::milliseconds{1});
   h.pace.verdict = static_cast<uint8_t>(verdict_on(node).pace);
+  h.pace.sees_lag = judge_.sees_lag();
   if (auto rate = backlog_rates_.find(node); rate != backlog_rates_.end())
     h.pace.backlog_rate = rate->second;
   h.leaves_verdict = verdict_on(node).is_left_to_peer;

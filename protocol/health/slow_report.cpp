@@ -37,7 +37,7 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
                               slow_peers::monotonic now) {
   slow_report report;
   auto partners = judge.heard_voters(now);
-  std::vector<std::string> avoiding, distant;
+  std::vector<std::string> avoiding, doubting, distant;
   std::string own_cause;
   slow_peers::monotonic longest{};
   for (const auto& [node, x] : verdicts) {
@@ -53,6 +53,8 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
     else if (x.lag.count() > 0 && !known.roles.empty())
       report.members[node] = "it answers after " + std::to_string(x.lag / std::chrono::milliseconds{1}) +
                              " ms, which its leases tolerate, so strong requests wait for it";
+    if (x.told == peer_pace::probation)
+      doubting.push_back(member->name);
     if (x.told >= peer_pace::slow) {
       partners.erase(node);
       report.avoided_by.insert(node);
@@ -69,6 +71,8 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
     return report;
   }
   report.avoided_by.clear();
+  if (!doubting.empty() && partners.size() < doubting.size() + judge.peers_needed() && !known.roles.empty())
+    report.members.try_emplace(self, "on probation at " + joined(doubting) + " until it has been well for a while");
   if (!distant.empty() && !known.roles.empty())
     report.links = "on the links to " + joined(distant) + " " +
                    failover_advice(std::chrono::duration_cast<std::chrono::milliseconds>(longest), times);

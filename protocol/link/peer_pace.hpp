@@ -20,6 +20,7 @@ struct pace_note {
   uint32_t limit_ms = 0;     ///< The longest delay that the sender's leases tolerate.
   uint8_t verdict = 0;       ///< The sender's peer_pace for the receiver.
   uint64_t backlog_rate = 0; ///< Bytes per second at which a backlog leaves for the receiver. 0: there is none.
+  bool sees_lag = false;     ///< One of the sender's links lags. Since message version 32.
 };
 
 } // namespace crema::protocol

@@ -221,6 +221,9 @@ std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool m
   };
   auto is_steady = has_majority_without(&peer::slow), others_keep_up = has_majority_without(&peer::lagging);
   auto self = doubt(may_be_narrow, now);
+  sees_lag_ = others_keep_up && any_of(peers_, [&](const auto& x) {
+                return is_heard(x.second, now) && now < x.second.lag_reported_until;
+              });
   std::map<node_id, verdict> verdicts;
   for (auto& [node, p] : peers_) {
     judge(p, majority, is_steady, self.defers, now);
@@ -233,6 +236,7 @@ std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool m
       if (p.lagging.persists() && p.delay <= limit_of(p))
         p.lag_reported_until = now + lag_report_min;
       x.lag = others_keep_up && now < p.lag_reported_until ? p.lag : monotonic{};
+      x.lags_elsewhere = p.last.note.sees_lag && !sees_lag_;
       x.lasting_delay = p.slow.persists() ? p.late_delay : monotonic{};
       x.cause = p.cause;
       auto lags_by_own_pauses =
@@ -242,7 +246,7 @@ std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool m
         x.cause = pause_in_words("this node's", own_pause_);
     }
     if (x.pace != peer_pace::quick || x.told != peer_pace::quick || x.is_excused || x.is_left_to_peer ||
-        (x.lasting_delay + x.lag).count() > 0)
+        x.lags_elsewhere || (x.lasting_delay + x.lag).count() > 0)
       verdicts.emplace(node, std::move(x));
   }
   return verdicts;

@@ -50,6 +50,7 @@ public:
     bool is_left_to_peer = false; ///< This node may be the slow one, and asks for the peer's verdict.
     std::string cause{};          ///< Empty while the peer is silent.
     bool is_own_pause = false;    ///< The cause is a pause of this node's process.
+    bool lags_elsewhere = false;  ///< A link of the peer to a third node lags, and no link of this node does.
 
     /// If both ends find each other slow, their majorities share a node, which relays their requests faster.
     bool is_down() const { return std::max(pace, told) == peer_pace::down || std::min(pace, told) >= peer_pace::slow; }
@@ -77,6 +78,8 @@ public:
   /// @param may_be_narrow from narrow_links. This node then lets the peer give its verdict first.
   std::map<node_id, verdict> on_tick(monotonic now, bool may_be_narrow = false);
 
+  /// True if the last tick has found a link that lags.
+  bool sees_lag() const { return sees_lag_; }
   /// The number of peers that make a majority of the voters together with this node.
   size_t peers_needed() const { return voters_.size() / 2 + 1 - voters_.count(self_); }
   /// The other voters that are heard.
@@ -133,7 +136,7 @@ private:
   std::map<node_id, peer> peers_;
   std::optional<monotonic> awake_at_;
   monotonic awake_due_{}, own_pause_{}, own_pause_ended_{};
-  bool own_pauses_recur_ = false;
+  bool own_pauses_recur_ = false, sees_lag_ = false;
 };
 
 } // namespace crema::protocol

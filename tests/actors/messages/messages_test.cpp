@@ -355,7 +355,7 @@ TEST_F(Messages, InAnOlderVersionHaveTheFieldsThatItHad) {
 
 TEST_F(Messages, HeartbeatsCarryThePaceOnlyToNodesThatKnowIt) {
   heartbeat h;
-  h.pace = {1, 2, 3, 2, 5};
+  h.pace = {1, 2, 3, 2, 5, true};
   h.padding = "padding";
   h.incidents = {"a bad block", 6, 7};
   h.wants_padding = h.leaves_verdict = true;
@@ -366,6 +366,9 @@ TEST_F(Messages, HeartbeatsCarryThePaceOnlyToNodesThatKnowIt) {
                       x.incidents.restarts, x.wants_padding,    x.leaves_verdict,   x.victim_offers};
   };
   EXPECT_EQ(fields(round_trip(system_, h)), fields(h));
+  EXPECT_TRUE(round_trip(system_, h).pace.sees_lag);
+  h.version = first_with_lag_notes - 1;
+  EXPECT_FALSE(round_trip(system_, h).pace.sees_lag);
   h.version = first_with_slow_nodes - 1;
   EXPECT_EQ(fields(round_trip(system_, h)), fields(heartbeat{}));
 }

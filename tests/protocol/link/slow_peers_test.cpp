@@ -97,6 +97,16 @@ TEST_F(SlowPeers, APeerBelowTheLimitIsReportedIfItIsFarBehindTheOthers) {
   }
 }
 
+TEST_F(SlowPeers, APeerLagsElsewhereOnlyWhileTheOwnLinksKeepUp) {
+  note.sees_lag = true;
+  run(4s, 1ms, 1ms);
+  EXPECT_TRUE(verdicts[c].lags_elsewhere);
+  EXPECT_FALSE(judge.sees_lag());
+  run(4s, 300ms, 1ms);
+  EXPECT_TRUE(judge.sees_lag());
+  EXPECT_FALSE(verdicts[c].lags_elsewhere) << "b lags for both, so c is as good a primary as this node";
+}
+
 TEST_F(SlowPeers, APeerInAnotherZoneMayBeAsFarAsTheFailoverTimeAllows) {
   judge.set_limits({250ms, 600ms, 750ms, 2s, 312ms});
   run(8s, 1ms, 250ms);
