@@ -247,7 +247,7 @@ private:
       begun_ms_ = begun_ms_ != 0 ? begun_ms_ : batch.now_ms;
       if (o_.until_caught_up && batch.state == "waiting" && batch.complete_ms >= begun_ms_)
         batch.state = "end";
-      auto written = write_changes(b, batch.changes);
+      auto written = write_changes(b, batch);
       if (!written && written.error().why == errc::not_owner)
         return round_outcome{"waiting", written.error().text, true};
       CREMA_CHECK(written);
@@ -270,14 +270,14 @@ private:
     return round;
   }
 
-  result<void> write_changes(const bucket_facts& b, std::vector<protocol::change>& changes) {
+  result<void> write_changes(const bucket_facts& b, feed_batch& batch) {
     using kind = protocol::change::kind;
-    if (changes.empty())
+    if (batch.changes.empty())
       return {};
     if (o_.bucket.empty())
       text_.select(b.db);
     std::map<std::string, std::string> large; // With their owners.
-    for (auto& x : changes) {
+    for (auto& x : batch.changes) {
       large.erase(x.key);
       if (x.what == kind::large) {
         large.emplace(std::move(x.key), std::move(x.owner));
@@ -293,14 +293,15 @@ private:
       write(std::move(line));
     }
     auto began = clock::now();
-    auto written = write_large_keys(b, large);
+    auto written = write_large_keys(b, large, batch);
     time_of_large_keys_ += clock::now() - began;
     text_.end_page();
     return written && !out_.end_page() ? fail(out_.error()) : written;
   }
 
   /// The keys of a leaderless bucket may have different owners.
-  result<void> write_large_keys(const bucket_facts& b, const std::map<std::string, std::string>& owners) {
+  result<void> write_large_keys(const bucket_facts& b, const std::map<std::string, std::string>& owners,
+                                feed_batch& batch) {
     std::map<std::string, std::vector<std::string>> by_owner;
     std::set<std::string> absent;
     for (const auto& [key, owner] : owners) {
@@ -320,10 +321,21 @@ private:
       for (const auto& key : keys)
         scan.read_from(key, owner);
       auto is_dumped = key_dumper{nodes_, scan, take, note_failure}.dump(std::move(keys));
-      if (scan.has_lost_owner())
+      auto owner_is_lost = [&] {
         return fail(errc::not_owner, fmt::format("the large keys of {} cannot be read at {}", b.name, owner));
+      };
+      if (scan.has_lost_owner())
+        return owner_is_lost();
       if (!is_dumped || !error.empty())
         return !out_.error().empty() ? fail(out_.error()) : !error.empty() ? fail(error) : lost();
+      if (b.strong)
+        continue;
+      // The owner may have shown newer writes than the batch. The cursor has to know them, in case they are lost.
+      CREMA_TRY(auto later, read(b, batch.cursor, "0"));
+      if (contains(later.unread, owner))
+        return owner_is_lost();
+      batch.cursor = std::move(later.cursor);
+      CREMA_CHECK(allow_for(b, batch));
     }
     for (const auto& key : absent)
       write({b.name, key, {}, {}, record::kind::gone});

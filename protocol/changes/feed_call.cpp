@@ -84,6 +84,11 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
     place.have = *x.sources.front().mark.clock;
   if (!is_intact || (survey.unread.empty() && !x.goal.covers(place.seen()) && !planted(bug::feed_ignores_lost_write)))
     result_.failed = too_old(feed_loss::lost_write);
+  if (result_.cursor.is_placed && keys_left_ == 0) { // The consumer may have read a large key at any of them.
+    for (const auto& source : x.sources)
+      place.doubtful.join(*source.mark.clock);
+    place.doubtful.subtract(place.have);
+  }
   if (survey.unread.size() >= survey.write_quorum && !result_.cursor.is_reachable)
     x.cause = joined(survey.unread) + " cannot be asked, and may have acknowledged writes alone";
   // An owner that lacks a given write would take keys back in time, so it is asked only if no other one can be.

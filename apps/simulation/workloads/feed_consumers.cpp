@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
 #include <utility>
 
 namespace crema::simulation {
@@ -74,7 +75,8 @@ void add_stored_states(const world& w, const protocol::bucket& bucket, partition
 void feed_consumers::start() {
   for (const auto& b : w_.newest_ring().buckets)
     if (b.keeps_changes())
-      call_later(all_.emplace_back(consumer{b.name}), std::chrono::milliseconds{random_.below(20'000)});
+      call_later(all_.emplace_back(consumer{b.name, random_.one_in(2)}),
+                 std::chrono::milliseconds{random_.below(20'000)});
 }
 
 const protocol::bucket* feed_consumers::bucket_of(const consumer& c) const {
@@ -141,15 +143,20 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
 }
 
 /// The consumer stores its cursor now and then, and sometimes goes back to the stored one with the copy that it has.
-/// As `crema dump --follow` does, it lets the stored cursor allow for the later replies.
+/// `crema dump --follow` lets the stored cursor allow for the later replies. A plain consumer cannot, and the manual
+/// rules out its return past a reply from an owner that lacked a given write.
 void feed_consumers::move_cursor(consumer& c, const protocol::feed_result& found) {
-  auto may_defer = !hurries_ && c.stored;
-  if (may_defer)
+  auto keeps_given_writes = [](const auto& x) { return std::get<1>(x).dots.have.covers(std::get<0>(x).dots.have); };
+  auto may_defer =
+      !hurries_ && c.stored &&
+      (!c.is_plain || all_of(std::views::zip(c.stored->partitions, found.cursor.partitions), keeps_given_writes));
+  if (may_defer && !c.is_plain)
     c.stored->allow_for(found.cursor);
   if (may_defer && random_.one_in(12)) {
     w_.trace("the consumer of " + c.bucket + " goes back to its stored cursor");
     c.cursor = c.stored->text();
     c.is_at_end = false;
+    c.has_gone_back = true;
     return;
   }
   c.cursor = found.cursor.text();
@@ -165,7 +172,7 @@ bool feed_consumers::may_be_too_old(const consumer& c, const protocol::bucket& b
   if (is(protocol::feed_loss::sharded))
     return bucket.predecessor.has_value();
   if (is(protocol::feed_loss::lost_write))
-    return !faults_.losses.empty() || faults_.has_damaged_blocks;
+    return may_have_lost_writes();
   auto has_fallen_behind = w_.now() - c.complete > std::chrono::milliseconds{bucket.keep_changes_s * 800};
   return has_fallen_behind || bucket.keep_changes_bytes != 0 || w_.has_had_low_disk() || faults_.has_damaged_blocks ||
          faults_.clock_changed(c.node, c.begun, w_.now());
@@ -177,6 +184,7 @@ void feed_consumers::begin_again(consumer& c, const std::string& why) {
     w_.report({"a feed goes on", "the consumer of " + c.bucket + " was told: " + why, w_.now()});
   c.cursor = "0";
   c.stored.reset();
+  c.has_gone_back = false;
   c.copy.clear();
   c.calls.clear();
 }
@@ -211,7 +219,9 @@ bool feed_consumers::compare_copies() {
   hurries_ = true;
   std::string wrong;
   for (auto& c : all_) {
-    if (bucket_of(c) != nullptr && bucket_of(c)->has_primaries() && faults_.has_short_scans) // Listings trust scans.
+    auto may_have_lost_write = c.is_plain && c.has_gone_back && may_have_lost_writes();
+    auto trusts_short_scan = bucket_of(c) != nullptr && bucket_of(c)->has_primaries() && faults_.has_short_scans;
+    if (may_have_lost_write || trusts_short_scan)
       c = {.bucket = c.bucket, .turn = c.turn};
     for (int i = 0; i < tries_max && bucket_of(c) != nullptr && (i == 0 || !wrong.empty()); ++i) {
       c.is_at_end = false;

@@ -22,7 +22,9 @@ public:
 
 private:
   struct consumer {
-    std::string bucket; // Its name, which outlives a sharding.
+    std::string bucket;    // Its name, which outlives a sharding.
+    bool is_plain = false; // It treats cursors as opaque, unlike `crema dump --follow`.
+    bool has_gone_back = false;
     std::string cursor = "0";
     std::optional<protocol::feed_cursor> stored{}; // An earlier cursor to go back to.
     std::map<std::string, protocol::change> copy{};
@@ -41,6 +43,7 @@ private:
   void take(consumer& c, protocol::feed_result found);
   void move_cursor(consumer& c, const protocol::feed_result& found);
   void begin_again(consumer& c, const std::string& why);
+  bool may_have_lost_writes() const { return !faults_.losses.empty() || faults_.has_damaged_blocks; }
   bool may_be_too_old(const consumer& c, const protocol::bucket& bucket, const std::string& why) const;
   /// Empty: the copy equals the bucket.
   std::string difference(const consumer& c) const;

@@ -97,6 +97,14 @@ TEST_F(ChangeFeed, GivesAKeyAgainThatAnOwnerWithoutItsLastWriteHasReplaced) {
   EXPECT_EQ(copy["k"], "new");
 }
 
+TEST_F(ChangeFeed, ACallForNoKeysAllowsForWhatTheConsumerHasReadItself) {
+  call(all);
+  owners[0].write({7, 1}, "large", "read after the last reply");
+  EXPECT_TRUE(call(all, 0).changes.empty());
+  owners[0] = {};
+  EXPECT_TRUE(is_too_old(all));
+}
+
 TEST_F(ChangeFeed, GivesDeletionsToAConsumerThatGoesBackToItsFirstCursor) {
   write_everywhere({7, 1}, "k", "old");
   auto held = call({});
