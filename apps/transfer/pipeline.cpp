@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iostream>
 #include <thread>
 #include <utility>
 
@@ -73,8 +74,13 @@ bool pipeline::connect() {
 bool pipeline::set_quorums(resp_client& connection) {
   if (!uses_majorities_)
     return true;
-  auto told = connection.call({"KV.QUORUM", "R", "quorum", "W", "quorum", "PR", "quorum", "PW", "quorum"});
-  if (told && (!told->is_error() || told->text.contains("unknown command")))
+  const auto* bucket = find_bucket(bucket_);
+  const auto* w = bucket != nullptr && bucket->writes_beyond_majority ? "default" : "quorum";
+  auto told = connection.call({"KV.QUORUM", "R", "quorum", "W", w, "PR", "quorum", "PW", "quorum"});
+  auto is_older = told && told->is_error() && told->text.contains("unknown command");
+  if (is_older && !std::exchange(has_warned_of_quorums_, true))
+    std::cerr << "warning: the node runs an older release, so only the quorums of its buckets apply\n";
+  if (is_older || (told && !told->is_error()))
     return true;
   why_ = told ? without_code(told->text) : connection.error();
   return false;
@@ -144,6 +150,7 @@ void pipeline::learn(const nlohmann::json& status) {
     read_partitions(b, partitions_, buckets_.back());
     buckets_.back().keep_changes_s = number_in(b, "keep_changes_s");
     buckets_.back().least_w = std::min(number_in(b, "w"), number_in(b.contains("next") ? b["next"] : b, "w"));
+    buckets_.back().writes_beyond_majority = number_in(b, "w") > number_in(b, "n") / 2 + 1;
     buckets_.back().evicts_expiring =
         number_in(b, "maxmemory") != 0 && text_in(b, "maxmemory_policy").starts_with("volatile-");
     if (!buckets_.back().strong && text_in(b, "quorum") == "sloppy")
@@ -192,7 +199,7 @@ bool pipeline::select(const std::string& bucket) {
   if (!reply)
     return try_again(node_->error());
   why_ = without_code(reply->text);
-  return !reply->is_error();
+  return !reply->is_error() && (set_quorums(*node_) || try_again(std::string{why_}));
 }
 
 /// A node that refuses a connection is served with fewer.

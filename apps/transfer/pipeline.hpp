@@ -37,6 +37,7 @@ struct bucket_facts {
   uint64_t listing_owners = 0;
   uint64_t keep_changes_s = 0;
   uint64_t least_w = 0; ///< During a change of the bucket, the smaller W counts. 0 for "local".
+  bool writes_beyond_majority = false;
 
   bool has_feed() const { return keep_changes_s != 0; }
 
@@ -76,7 +77,7 @@ public:
   void learn(const nlohmann::json& status);
   /// Connects to the next node that answers, which may be the same one, and selects db 0. @pre No request waits.
   bool move_on();
-  /// Makes all later requests use majorities of the owners, so that each sees the earlier ones at any node.
+  /// Makes all later requests use at least majorities of the owners, so that each sees the earlier ones at any node.
   bool use_majorities();
   /// By name or db; null if there is none.
   const bucket_facts* find_bucket(const std::string& name) const;
@@ -124,7 +125,7 @@ private:
   void drop_unrepeatable();
 
   std::vector<address> nodes_; ///< The one that is asked now is the last.
-  bool by_default_, uses_majorities_ = false;
+  bool by_default_, uses_majorities_ = false, has_warned_of_quorums_ = false;
   std::chrono::milliseconds patience_;
   uint32_t rate_;
   clock::time_point next_{}; ///< A request may be sent then.

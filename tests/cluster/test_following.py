@@ -344,6 +344,16 @@ class Dumps(FollowCase):
         self.catch_up(source, self.words(standby, "load", "-"))
         self.assertEqual(standby["n2"].ask("KV.GET", "k", "R", "all")[1], [b"1"])
 
+    def test_a_standby_keeps_a_write_quorum_above_the_majority(self):
+        source, standby = self.feeding("one", "talks", size=1), self.cluster(3, partitions=16, buckets=[
+            {"name": "one", "db": 0}, {"name": "talks", "db": 1, "r": 1, "w": 3}])
+        self.write(source["n1"], 1, [("SET", "k", 1)])
+        standby["n3"].kill()
+        dump, loader = self.piped(source, self.words(standby, "load", "-", "--timeout", 2), "--until-caught-up")
+        said = loader.stdout.read()
+        self.assertEqual((loader.wait(SOON), "needed 3" in said), (1, True), said)
+        dump.wait(SOON)
+
     def test_a_running_load_learns_of_a_new_bucket(self):
         source, standby = (self.feeding("one", size=1) for _ in range(2))
         self.write(source["n1"], 0, [("SET", "first", 1)])
