@@ -118,8 +118,6 @@ void on_addresses(node_self self, const address_notes& x);
 void on_look_elsewhere(node_self self);
 
 // node_status.cpp
-/// The remedy for a stalled job, worded to follow "waits for". Empty if no member stalls a job.
-std::string cure_of_stall(const node_state& st, protocol::monotonic now);
 void on_status(node_self self, const status_query& query);
 
 } // namespace crema

@@ -1,5 +1,6 @@
 // The node actor takes the vital signs of the disk, the lanes and the ring. It waits for none of them.
 #include "actors/node/node_state.hpp"
+#include "actors/node/node_waits.hpp"
 #include "base/text.hpp"
 #include "messages/sentinel_board.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
