@@ -11,6 +11,7 @@
 #include "apps/transfer/interrupt.hpp"
 
 #include <CLI/CLI.hpp>
+#include <fmt/format.h>
 
 #include <iostream>
 
@@ -21,6 +22,9 @@ namespace crema::cli {
 namespace {
 
 int make_backup(const backup_options& options) {
+  if (options.directory == "list" || options.directory == "check")
+    std::cerr << fmt::format("warning: this makes a backup in ./{0}; did you mean `crema backup DIRECTORY --{0}`?\n",
+                             options.directory);
   backup_summary summary;
   archive backups;
   damage_check check{backups, options.quiet};

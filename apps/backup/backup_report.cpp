@@ -168,6 +168,10 @@ int report_backups(const backup_options& options) {
     all.push_back(described(x));
     if (auto state = present_state(backups, found, x); !state.empty())
       all.back()["state"] = state;
+    auto tells = options.check && !options.quiet && !options.json;
+    if (tells && !x.complete && i + 1 == backups.points().size())
+      std::cout << fmt::format("backup {} is {}, and cannot be restored\n", x.number,
+                               is_running(backups, x) ? "running" : "interrupted");
     if (!found.contains(x.number))
       continue;
     const auto& damages = found.at(x.number);
@@ -176,9 +180,10 @@ int report_backups(const backup_options& options) {
       continue;
     for (const auto& what : damages)
       errors.add(fmt::format("backup {}: {}", x.number, what));
-    if (auto state = harmless(state_of(x)); damages.empty() && !options.quiet && !options.json)
-      std::cout << fmt::format("backup {} {}\n", x.number,
-                               state == "complete" ? "is whole" : "has intact files, and is " + state);
+    if (auto state = harmless(state_of(x)); damages.empty() && tells)
+      std::cout << fmt::format("backup {} {}{}\n", x.number,
+                               state == "complete" ? "is whole" : "has intact files, and is " + state,
+                               x.left_out.empty() ? "" : "; --bucket has left out " + harmless(joined(x.left_out)));
   }
   if (options.json)
     print_json({{"backups", std::move(all)}}, errors);

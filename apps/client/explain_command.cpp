@@ -4,6 +4,7 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "config/json_reader.hpp"
@@ -28,21 +29,29 @@ struct explain_options {
   bool json = false;
 };
 
+std::string expiry_in_words(const json& value) {
+  if (field_in(value, "expired") == true)
+    return " (expired)";
+  auto at = number_in(value, "expires_at");
+  return at == 0 ? "" : " (expires in " + format_duration(at - std::min(at, ms_since_1970())) + ")";
+}
+
 std::string value_in_words(const json& replica) {
   constexpr size_t shown_max = 32;
   auto holds = text_in(replica, "holds");
   if (holds.empty() || holds == "nothing" || holds == "tombstone" || holds == "change")
     return holds.empty() ? "?" : "(" + holds + ")";
-  if (replica.contains("elements"))
-    return fmt::format("{}, {}, about {}", holds, protocol::number(number_in(replica, "elements"), "element"),
-                       protocol::bytes_in_words(number_in(replica, "bytes")));
   auto values = list_in(replica, "values");
+  if (replica.contains("elements"))
+    return fmt::format("{}, {}, about {}{}", holds, protocol::number(number_in(replica, "elements"), "element"),
+                       protocol::bytes_in_words(number_in(replica, "bytes")),
+                       values.empty() ? "" : expiry_in_words(values.front()));
   auto text = joined(values, " | ", [](const json& x) {
     auto beginning = text_in(x, "text");
     auto shown = beginning.size() <= shown_max ? '"' + beginning + '"'
                                                : fmt::format("\"{}...\" ({})", beginning.substr(0, shown_max / 2),
                                                              protocol::bytes_in_words(number_in(x, "bytes")));
-    return field_in(x, "expired") == true ? shown + " (expired)" : shown;
+    return shown + expiry_in_words(x);
   });
   auto siblings = number_in(replica, "siblings");
   return siblings > values.size() ? fmt::format("{} and {} more", text, siblings - values.size()) : text;

@@ -189,6 +189,9 @@ json brief_status(json status) {
     x.erase("damage");
   status["incidents"] = incidents;
   std::erase_if(peers, [](const json& peer) { return !lags(peer); });
+  for (auto& peer : peers)
+    if (field_in(peer, "heard_ms_ago").is_null())
+      peer["heard_ms_ago"] = "never";
   status["sync"] = peers;
   if (auto sessions = status.find("sessions");
       sessions != status.end() &&

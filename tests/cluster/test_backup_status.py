@@ -82,6 +82,8 @@ class LastBackup(BackupCase):
         self.wait_for(cluster, failed=True, late=True)
         self.assertIn("has no effect", self.crema(cluster, "backup", "backups", "--bucket", "carts", "--late-after", "8d")[1])
         self.wait_for(cluster, failed=True, late=True)
+        self.assertIn("--bucket has left out default", self.crema(cluster, "backup", "backups", "--check")[0].decode())
+        self.assertIn("did you mean", self.crema(cluster, "backup", "list", "--bucket", "carts")[1])
         self.crema(cluster, "backup", "backups", "--bucket", "carts,default")
         self.wait_for(cluster, outcome="complete", failed=False)
 

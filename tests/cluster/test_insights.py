@@ -34,6 +34,11 @@ class Replicas(FeedCase):
             self.write(n1, db, [("SADD", "few", "a", "b"), ("SADD", "many", *range(5000))])
             self.assertRegex(self.explained(cluster, "many", "--bucket", name), r"set, 5000 elements, about \d\d")
             self.assertIn({"a", "b"}, [set(x["values"][0]["text"].split()) for x in replicas(n1, "few", db)["replicas"] if x["values"]])
+        for db, name in (0, next(iter(KINDS))), (3, "boards"), (4, "one"):
+            self.write(n1, db, [("SET", "brief", 1, "EX", 7000)])
+            self.assertIn('"1" (expires in 1 h ', self.explained(cluster, "brief", "--bucket", name))
+        self.write(n1, 4, [("EXPIRE", "many", 7000)])
+        self.assertIn("(expires in 1 h ", self.explained(cluster, "many", "--bucket", "one"))
         cluster["n1"].ask("SETRANGE", "paged", 399_999, "x", db=4)
         cluster["n1"].ask("SETRANGE", "paged", 0, "beginning", db=4)
         self.assertIn("beginning", self.explained(cluster, "paged", "--bucket", "one"))

@@ -11,7 +11,7 @@ function heldValue(x) {
   if (isAway(x) || ["nothing", "tombstone", "change"].includes(x.holds))
     return isAway(x) ? "?" : `(${x.holds})`;
   const line = v => (x.values.length > 1 ? `${v.version}  ` : "") + v.text + (x.holds === "string" && v.bytes > 200 ? `… (${bytes(v.bytes)})` : "") +
-    (v.expired ? " (expired)" : "");
+    (v.expired ? " (expired)" : v.expires_at ? ` (expires ${new Date(v.expires_at).toLocaleString()})` : "");
   const head = x.elements !== undefined ? `${x.holds}, ${many(x.elements, "element")}, about ${bytes(x.bytes)}` :
     x.siblings ? `${x.siblings} siblings` : "";
   return [head, ...x.values.map(line)].filter(text => text).join("\n");
