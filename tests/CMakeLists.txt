@@ -112,6 +112,10 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.repair_in_two_steps COMMAND crema sim --seed 300189 --minutes 1 --quiet)
     add_test(NAME simulation.fruitless_pruning_ends COMMAND crema sim --seed 1002957 --minutes 1 --quiet)
     add_test(NAME simulation.feed_outlives_a_cut_off_node COMMAND crema sim --sites --seed 7501122 --nodes 6 --minutes 1 --quiet)
+    add_test(NAME simulation.postponed_settlement_trims_the_log
+      COMMAND crema sim --seed 9715201 --nodes 3 --minutes 1 --buckets registers,siblings,threads,tallies --quiet)
+    add_test(NAME simulation.no_primary_on_a_narrow_link
+      COMMAND crema sim --seed 9402048 --nodes 3 --minutes 1 --buckets sharded --quiet)
     add_test(NAME simulation.vacated_newcomer COMMAND crema sim --overlaps --seed 500286 --quiet)
     add_test(NAME simulation.new_disk_in_the_first_epoch COMMAND crema sim --overlaps --seed 600006 --quiet)
     add_test(NAME simulation.owners_fail_as_a_change_completes COMMAND crema sim --overlaps --seed 601258 --quiet)

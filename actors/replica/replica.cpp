@@ -55,9 +55,27 @@ bool upkeep_must_leave_lane(replica_self self) { return self->is_on_lane() && se
 /// What nobody needs any more goes as fast as requests allow: it may be made faster than settlements come.
 void clean_up(replica_self self) {
   auto& st = self->state;
-  if (upkeep_must_leave_lane(self) || st.work->tombstones().settle(st.settled, answers(self)))
+  auto is_put_off = upkeep_must_leave_lane(self);
+  st.has_begun_settlement = st.has_begun_settlement || !is_put_off;
+  if (is_put_off || st.work->tombstones().settle(st.settled, answers(self)))
     st.jobs.run_chore<replica_jobs::chore::remove_tombstones>(
         [self] { between_key_turns(self, [self] { clean_up(self); }); });
+}
+
+/// The planner sends a vnode's task only once, so a settlement that was put off passes its tasks on to the next one.
+void on_settlement(replica_self self, const settlement& next) {
+  auto& st = self->state;
+  auto older = std::exchange(st.settled, next);
+  if (!std::exchange(st.has_begun_settlement, false)) {
+    std::set<vnode_id> renewed;
+    for (const auto& task : next.tasks)
+      if (!task.stable.empty())
+        renewed.insert(task.vnode);
+    for (auto& task : older.tasks)
+      if (!task.stable.empty() && !renewed.contains(task.vnode))
+        st.settled.tasks.push_back(std::move(task));
+  }
+  clean_up(self);
 }
 
 void limit_due_entries(replica_self self) {
@@ -334,10 +352,7 @@ caf::behavior replica(stateful<replica_state, loop_actor>* self, const env_ptr& 
         run_own_write(self, x, [self](shard& work, const openings& y) { work.open(y.tasks, answers(self)); });
       },
       [self](settlement& x) {
-        run_own_write(self, x, [self](shard& /*work*/, const settlement& y) {
-          self->state.settled = y;
-          clean_up(self);
-        });
+        run_own_write(self, x, [self](shard& /*work*/, const settlement& y) { on_settlement(self, y); });
       },
       [self](closing& x) {
         run_own_write(self, x,

@@ -53,7 +53,8 @@ struct replica_state : private replica_jobs::host {
   std::unique_ptr<shard> work;
   replica_jobs jobs{*this};
   paused_keys paused;
-  settlement settled;        ///< The newest settlement, which decides which tombstones can be removed.
+  settlement settled; ///< The newest settlement, which decides which tombstones can be removed.
+  bool has_begun_settlement = false;
   uint64_t refused_late = 0; ///< The number of writes that were refused because of is_late().
 
   // Other actors.
