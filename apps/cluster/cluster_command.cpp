@@ -226,7 +226,8 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
   auto* restart = add("restart", "Stop and start nodes, one after the other", takes::nodes, cluster_restart);
   add_start(restart);
   add_stop(restart);
-  restart->footer("The file is checked before anything is stopped.\nExamples:\n  crema cluster restart n2\n"
+  restart->footer("The file, and the certificates and secret that it names, are checked before anything is "
+                  "stopped.\nExamples:\n  crema cluster restart n2\n"
                   "  crema cluster restart n1 n2 n3");
 }
 

@@ -1,6 +1,7 @@
 // crema cluster start, stop, restart: nodes by name.
 #include "apps/cluster/cluster_command.hpp"
 #include "apps/commands.hpp"
+#include "apps/node/start_checks.hpp"
 #include "base/text.hpp"
 
 #include <fmt/format.h>
@@ -26,7 +27,11 @@ std::optional<cluster_options> for_node(const cluster_options& options, const st
     return std::nullopt;
   }
   auto config = load_or_complain(result.file);
-  return config && has_node_or_complain(*config, name) ? std::optional{result} : std::nullopt;
+  if (!config || !has_node_or_complain(*config, name))
+    return std::nullopt;
+  auto problems = check_named_files(*config, name);
+  complain(result.file, problems);
+  return problems.empty() ? std::optional{result} : std::nullopt;
 }
 
 /// Each node is served by `act` before the next one. Nothing is done if one of them has no usable file.

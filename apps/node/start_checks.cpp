@@ -132,8 +132,12 @@ std::vector<config::problem> check_host(const config::cluster_config& config, co
                                     "{} is in {}",
                                     node.data_dir, node.name, there),
                         "to start it in the directory of the file, or an absolute path"});
-  for (auto& p : tls::credentials::open(config, node_name).problems)
-    problems.push_back(std::move(p));
+  problems.append_range(check_named_files(config, node_name));
+  return problems;
+}
+
+std::vector<config::problem> check_named_files(const config::cluster_config& config, const std::string& node_name) {
+  auto problems = tls::credentials::open(config, node_name).problems;
   for (auto& p : config::peer_secret::open(config).problems)
     problems.push_back(std::move(p));
   if (config.logging.file && !can_write(*config.logging.file))

@@ -24,7 +24,10 @@ void take_recorded(config::cluster_config& config, const std::string& data_dir);
 /// Writes nothing. @pre `node_name` is a node of `config`, and `config` is what the cluster began with.
 std::vector<config::problem> check_host(const config::cluster_config& config, const std::string& node_name);
 
-/// The same for a configuration file, which the data directory overrules in part.
+/// The part of check_host() that can also be checked while the node runs: certificate, secret and log file.
+std::vector<config::problem> check_named_files(const config::cluster_config& config, const std::string& node_name);
+
+/// check_host() for a configuration file, which the data directory overrules in part.
 std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name);
 
 /// check_start(), and then the checks of the database and of the ring in it. @param hooks may be null.

@@ -258,6 +258,10 @@ class SingleNodes(CommandLine):
         before = self.pids(cluster)
         for order in ("stop", "start", "restart"):
             self.assertIn("(allowed: n1", self.crema(cluster.directory, "cluster", order, "n9", code=2))
+        sound = json.loads(cluster.file.read_text())
+        for section, named in ({"tls": {"peers": "allow"}}, "ca.crt"), ({"peers": {"secret_file": "absent"}}, "absent"):
+            cluster.file.write_text(json.dumps(sound | section))
+            self.assertIn(named, self.crema(cluster.directory, "cluster", "restart", "n1", code=2))
         cluster.file.write_text("{")
         self.assertIn("cluster.json", self.crema(cluster.directory, "cluster", "restart", "n1", code=2))
         self.assertEqual(self.pids(cluster), before)
