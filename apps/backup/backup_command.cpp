@@ -98,9 +98,9 @@ void add_backup_command(CLI::App& app, action& chosen) {
       ->delimiter(',');
   command->add_flag("--full", options->full, "Read and store all keys, and build on no earlier backup");
   command
-      ->add_option(
-          "--late-after", options->late_after_s,
-          "Warn when the last complete backup is older, such as 90m or 8d; 0: never (default: as before, or 26h)")
+      ->add_option("--late-after", options->late_after_s,
+                   "Warn when the last complete backup is older, such as 90m or 8d; 0: never (default: as before, or "
+                   "26h; with --follow at most 5m)")
       ->transform(seconds_between(0, uint64_t{3650} * 86'400, "0 to 3650d"))
       ->type_name("TIME");
   command->add_flag("--json", options->json, "Print the result as JSON");

@@ -141,7 +141,7 @@ private:
 
   /// Errors and marks are printed when they change, and the cluster hears of the outcome now and then.
   void tell(const backup_summary& summary) {
-    constexpr uint64_t usual_late_after_s = 2400;
+    constexpr uint64_t report_interval_s = 30, due_min_s = 300;
     const auto& x = summary.point;
     auto problems = summary.errors.shown();
     for (auto& mark : x.complete ? warnings_of(x) : std::vector<std::string>{})
@@ -163,9 +163,10 @@ private:
         std::cerr << moment_in_words(ms_since_1970()) << ": " << harmless(text) << "\n";
     auto state = state_of(x);
     if (x.left_out.empty() && (std::exchange(reported_state_, state) != state || clock::now() > report_due_)) {
-      report_outcome(o_.nodes, x, o_.late_after_s);
-      report_due_ = clock::now() + std::chrono::seconds{
-                                       std::min(o_.late_after_s.value_or(usual_late_after_s), usual_late_after_s) / 4};
+      auto due_s = o_.late_after_s ? 0 : std::max<uint64_t>(due_min_s, uint64_t{3} * o_.every_s);
+      report_outcome(o_.nodes, x, o_.late_after_s, due_s);
+      report_due_ =
+          clock::now() + std::chrono::seconds{std::min(o_.late_after_s.value_or(due_s) / 4, report_interval_s)};
     }
   }
 

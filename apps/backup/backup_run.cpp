@@ -77,7 +77,9 @@ bool backup_run::look() {
     why_ = !why_.empty() ? why_ : nodes_.why();
     return false;
   }
-  auto tried = nodes_.ask({"KV.SNAPSHOT", "-", "-"}); // The wrong number keeps it from waiting for a primary.
+  // The wrong number keeps it from waiting for a primary.
+  const auto* strong = first_where(nodes_.buckets(), [](const bucket_facts& b) { return b.strong; });
+  auto tried = strong != nullptr && nodes_.select(strong->name) ? nodes_.ask({"KV.SNAPSHOT", "-", "-"}) : std::nullopt;
   may_use_snapshots_ = tried && !is_not_allowed({errc::bad_request, tried->text});
   point_.tier = o_.follow ? 1 : 0;
   point_.number = archive_.next_number();

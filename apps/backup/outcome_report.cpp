@@ -9,7 +9,8 @@
 
 namespace crema::cli {
 
-void report_outcome(const std::vector<address>& nodes, const backup_point& x, std::optional<uint64_t> late_after_s) {
+void report_outcome(const std::vector<address>& nodes, const backup_point& x, std::optional<uint64_t> late_after_s,
+                    uint64_t due_s) {
   std::vector<std::string> words{"KV.EVENTS", "BACKUP",
                                  !x.complete      ? "failed"
                                  : x.is_partial() ? "partial"
@@ -18,6 +19,8 @@ void report_outcome(const std::vector<address>& nodes, const backup_point& x, st
     words.push_back(std::to_string(*late_after_s));
   if (auto except = exceptions_of(x); x.complete && !x.is_partial() && !except.empty())
     words.insert(words.end(), {"EXCEPT", except});
+  if (due_s != 0)
+    words.insert(words.end(), {"DUE", std::to_string(due_s)});
   std::string why;
   auto is_reported = false;
   node_search search{nodes, call_timeout};

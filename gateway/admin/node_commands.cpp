@@ -29,20 +29,26 @@ result<void> record_backup(call& c) {
   auto outcome = to_lower(c.args[2].substr(0, 16));
   if (!backup_record::is_outcome(outcome))
     return fail("ERR unknown outcome of a backup (allowed: COMPLETE, PARTIAL or FAILED)");
-  std::optional<uint64_t> late_after_ms;
-  if (c.args.size() % 2 == 0) {
-    CREMA_TRY(auto seconds, parse_integer(c.args[3]));
+  auto in_ms = [](std::string_view word) -> result<uint64_t> {
+    CREMA_TRY(auto seconds, parse_integer(word));
     if (seconds < 0 || seconds > INT32_MAX)
       return fail("ERR the time after which a backup is late is out of range");
-    late_after_ms = seconds * 1000;
+    return static_cast<uint64_t>(seconds) * 1000;
+  };
+  backup_record::report x{outcome, {}, {}};
+  size_t next = 3;
+  if (c.args.size() % 2 == 0) {
+    CREMA_TRY(x.late_after_ms, in_ms(c.args[next++]));
   }
-  std::string except;
-  if (c.args.size() > 4) {
-    if (outcome != "complete" || !iequals(c.args[c.args.size() - 2], "except"))
+  for (; next < c.args.size(); next += 2)
+    if (iequals(c.args[next], "due")) {
+      CREMA_TRY(x.due_ms, in_ms(c.args[next + 1]));
+    } else if (outcome == "complete" && iequals(c.args[next], "except")) {
+      x.except = c.args[next + 1].substr(0, protocol::event_list::text_bytes_max);
+    } else {
       return fail("ERR only a COMPLETE backup takes EXCEPT and a text");
-    except = c.args.back().substr(0, protocol::event_list::text_bytes_max);
-  }
-  c.env.opts().events->record_backup({outcome, except, late_after_ms}, c.client.info.user, c.client.info.address);
+    }
+  c.env.opts().events->record_backup(std::move(x), c.client.info.user, c.client.info.address);
   c.reply.ok();
   return {};
 }
@@ -54,7 +60,7 @@ result<void> run_kv_events(call& c) {
     c.reply.bulk(events.json());
     return {};
   }
-  if (c.args.size() >= 3 && c.args.size() <= 6 && iequals(c.args[1], "backup"))
+  if (c.args.size() >= 3 && c.args.size() <= 8 && iequals(c.args[1], "backup"))
     return record_backup(c);
   if (c.args.size() != 3 || !iequals(c.args[1], "note"))
     return fail("ERR KV.EVENTS takes no argument, or NOTE and a text, or BACKUP and an outcome");

@@ -25,6 +25,7 @@ public:
     std::string outcome;                   ///< @pre is_outcome(outcome)
     std::string except;                    ///< What a complete backup may lack, in words.
     std::optional<uint64_t> late_after_ms; ///< 0: never. Nothing: as before.
+    uint64_t due_ms = 0;                   ///< Not 0: a continuous backup, which is late sooner. It is not remembered.
   };
   void add(report x, uint64_t now_ms);
   /// @returns true if this record has changed.
@@ -42,6 +43,7 @@ private:
     std::string outcome;
     uint64_t late_after_ms = usual_late_after_ms;
     std::string except{};
+    uint64_t due_ms = 0;
   };
 
   run last_, last_complete_;

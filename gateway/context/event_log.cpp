@@ -44,8 +44,9 @@ void event_log::record(protocol::event x) {
 void event_log::record_backup(backup_record::report report, const std::string& user, const std::string& address) {
   auto x = protocol::printable({{}, report.except, user, address});
   report.except = x.text;
-  log_->info("backup {}{}{}, reported by the user {} at {}", report.outcome, x.text.empty() ? "" : " except for ",
-             x.text, x.user, x.address);
+  auto is_routine = report.due_ms != 0 && report.outcome == "complete" && report.except.empty();
+  log_->log(is_routine ? spdlog::level::debug : spdlog::level::info, "backup {}{}{}, reported by the user {} at {}",
+            report.outcome, x.text.empty() ? "" : " except for ", x.text, x.user, x.address);
   std::lock_guard lock{mutex_};
   backup_.add(std::move(report), wall_us_() / 1000);
   is_backup_unshared_ = true;

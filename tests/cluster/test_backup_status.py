@@ -87,6 +87,13 @@ class LastBackup(BackupCase):
         self.crema(cluster, "backup", "backups", "--bucket", "carts,default")
         self.wait_for(cluster, outcome="complete", failed=False)
 
+    def test_a_continuous_backup_is_late_sooner_until_a_single_one_follows(self):
+        cluster = self.cluster(1)
+        self.assertEqual(cluster["n1"].ask("KV.EVENTS", "BACKUP", "complete", "DUE", 1), "OK")
+        self.wait_for(cluster, late=True, late_after_ms=1000)
+        self.crema(cluster, "backup", "backups")
+        self.wait_for(cluster, late=False, late_after_ms=26 * 3600 * 1000)
+
     def test_a_backup_succeeds_if_it_may_not_report(self):
         cluster = self.cluster(1)
         node = cluster["n1"]

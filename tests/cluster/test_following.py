@@ -147,6 +147,7 @@ class Backups(FollowCase):
             last = self.next_point(cluster)["backup"]
         wait_until(lambda: last not in [x["backup"] for x in self.points(cluster)], 120 + SOON, "the point is thinned", every=1)
         self.crema(cluster, "backup", "saved", "--check")
+        self.assertEqual(node.status()["backup"]["late_after_ms"], 300_000)
         for db, name in enumerate(("plain", "one")):
             self.crema(cluster, "restore", "saved", "--at", "now", "--bucket", name, "--into", db + 2)
             self.assertTrue(contents(node.port, db + 2) == contents(node.port, db), name)
