@@ -26,7 +26,11 @@ uint64_t live_bytes(const key_outline& x, uint64_t now_ms) {
 
 json json_of_outline(const key_outline& x, uint64_t now_ms) {
   constexpr size_t values_max = 8;
-  json row{{"holds", x.holds}, {"digest", fmt::format("{:016x}", x.digest)}, {"bytes", live_bytes(x, 0)}};
+  // Replicas remove an expired key at different times.
+  auto has_expired =
+      !x.values.empty() && all_of(x.values, [now_ms](const auto& v) { return expired(v.expires_at, now_ms); });
+  json row{
+      {"holds", x.holds}, {"digest", fmt::format("{:016x}", has_expired ? 0 : x.digest)}, {"bytes", live_bytes(x, 0)}};
   if (x.elements)
     row["elements"] = *x.elements;
   if (x.values.size() > 1)

@@ -73,6 +73,11 @@ private:
     return std::nullopt;
   }
 
+  void tell_scope() const {
+    if (!options_.json)
+      std::cerr << "only members and buckets were compared: a node reads its other settings when it starts\n";
+  }
+
   int show_difference() {
     tell_notes();
     if (!difference_.changes.empty())
@@ -80,6 +85,7 @@ private:
     // A `commit` that follows must not carry out somebody else's plan. Older releases refuse this, and cannot be told.
     ask_at({node_}, {"KV.TOPOLOGY", "PLAN", "[]"}, why_);
     std::cout << (options_.json ? dump(nullptr) : "the cluster is as the file says\n");
+    tell_scope();
     return options_.detailed_exit_code ? exit_unchanged : exit_ok;
   }
 
@@ -131,6 +137,8 @@ private:
                          {"notes", difference_.notes}});
     else if (is_good)
       std::cout << result.word << ": the cluster is as the file says\n";
+    if (is_good)
+      tell_scope();
     if (!is_good)
       failed(harmless(result.may_pass ? result.word + (": " + why_) : why_));
     return is_good && !changed_ && options_.detailed_exit_code ? exit_unchanged : result.exit_code;

@@ -178,9 +178,26 @@ json brief_status(json status) {
   for (const char* name :
        {"clock_ahead_ms", "cluster_id", "counters", "founding_id", "incarnation", "lane_links", "lanes", "transport"})
     status.erase(name);
-  for (const char* in_verdict :
-       {"blocked", "cause", "disks", "out_of_memory", "paused", "placement", "recent_failures", "settings", "slow",
-        "slow_links", "strong", "tombstones", "uneven_data", "uneven_load", "unfit", "vacating", "zone_risks"})
+  for (const char* in_verdict : {"blocked",
+                                 "cause",
+                                 "disks",
+                                 "out_of_memory",
+                                 "paused",
+                                 "placement",
+                                 "recent_failures",
+                                 "settings",
+                                 "slow",
+                                 "slow_links",
+                                 "strong",
+                                 "clients_paused",
+                                 "clients_paused_ms",
+                                 "certificate_left_ms",
+                                 "tombstones",
+                                 "uneven_data",
+                                 "uneven_load",
+                                 "unfit",
+                                 "vacating",
+                                 "zone_risks"})
     status.erase(in_verdict);
   status["members"] = brief_members(list_in(status, "members"));
   fold_unused_dbs(status);

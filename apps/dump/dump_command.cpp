@@ -359,6 +359,8 @@ int dump_keys_of(const dump_options& options) {
     return failed("an RDB cannot be continued: leave out --append and --cursor"), exit_usage;
   if (options.is_rdb() && options.output.empty() && ::isatty(STDOUT_FILENO) != 0)
     return failed("an RDB is binary: give --output FILE, or redirect the output"), exit_usage;
+  if (options.output.ends_with(".rdb") && !options.is_rdb())
+    std::cerr << "warning: the file will hold " << options.format << "; for an RDB, give --format rdb\n";
   if (options.append && options.output.empty())
     return failed("--append needs --output FILE"), exit_usage;
   if (!options.cursor.empty() && !options.append && !options.output.empty() &&

@@ -119,8 +119,9 @@ result<std::vector<std::string>> check_other_directories(const serve_options& op
       return fail(fmt::format("the node in {0} has loaded {1} before, and may have newer data. To serve that, start "
                               "with its --dir and --nodes. To load the file again, move {2} away",
                               dir, files.loaded, data_dir_in(dir)));
-    warnings.push_back(
-        fmt::format("{} holds the data of another `crema serve`, and these options select {}", dir, own));
+    warnings.push_back(fmt::format("{} holds the data of another `crema serve`, and these options select {}. To serve "
+                                   "that data, start with its --dir and --nodes",
+                                   dir, own));
   }
   auto selected = is_new ? std::set<std::string>{files.loaded, files.ignored} : files_of_instance(options);
   auto may_be_meant = [is_new](importer::source_glance x) { return x.has_data && (is_new || !x.is_export); };

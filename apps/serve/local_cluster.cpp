@@ -164,9 +164,10 @@ void show_children(const std::vector<child_node>& nodes) {
   if (nodes.size() < 3)
     std::cout << "Fewer than three nodes do not survive the loss of one.\n";
   else
-    std::cout << fmt::format("The cluster survives the loss of any one node. Try it:\n  redis-cli -p {} INCR visits\n  "
-                             "kill -9 {}\n  redis-cli -p {} INCR visits\n",
-                             nodes[0].options.port, nodes[0].pid, nodes[1].options.port);
+    std::cout << fmt::format(
+        "A db with three copies survives the loss of any one node. Try it:\n  redis-cli -p {} INCR visits\n  "
+        "kill -9 {}\n  redis-cli -p {} INCR visits\n",
+        nodes[0].options.port, nodes[0].pid, nodes[1].options.port);
   std::cout << "Ctrl-C stops all nodes.\n" << std::flush;
 }
 

@@ -1,14 +1,17 @@
 #pragma once
 
-#include <cstdint>
+#include <functional>
 #include <string>
 
 namespace crema::gateway {
 
-class event_log;
+namespace resp {
+class environment;
+}
 
-/// Adds what only the gateway knows to the JSON of the node's status: the last backup, the recent failures and the
-/// verdict. An empty text stays empty.
-std::string completed_status(std::string status, const event_log& events, uint64_t recent_failures);
+/// @returns a function for any thread that adds what only the gateway knows to the JSON of the node's status: the last
+/// backup, the recent failures, a pause of the clients, the end of the certificate, and the verdict. An empty text
+/// stays empty.
+std::function<std::string(std::string)> status_completer(resp::environment& env);
 
 } // namespace crema::gateway

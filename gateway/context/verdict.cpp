@@ -185,7 +185,7 @@ private:
     }
     for (const auto& x : list_in(status_, "settings"))
       found_.push_back({level::warning, "the settings of " + text_in(x, "name") + " differ",
-                        text_in(x, "name") + ": " + text_in(x, "warning")});
+                        text_in(x, "name") + ": " + text_in(x, "warning") + "; its log has the values and the cure"});
     if (auto errors = number_in(counters_, "scrub_errors"), differences = number_in(counters_, "scrub_differences");
         errors + differences > 0)
       add(level::warning, "a disk or memory may be going bad",
@@ -206,6 +206,15 @@ private:
     add_field(level::failing, "slow_links", "the links are too slow");
     if (auto text = text_in(status_, "paused"); !text.empty())
       found_.push_back({level::warning, "a change is paused", text + "; `crema ctl resume` continues it"});
+    if (status_.contains("clients_paused"))
+      add(level::warning, "clients are paused",
+          fmt::format("CLIENT PAUSE holds {} for another {}; CLIENT UNPAUSE ends it",
+                      text_in(status_, "clients_paused"), format_duration(number_in(status_, "clients_paused_ms"))));
+    if (auto left = age_in(status_, "certificate_left_ms"))
+      add(level::warning,
+          fmt::format("the certificate of {} {}", text_in(status_, "node"),
+                      *left == 0 ? "has expired" : "expires in " + format_duration(*left)),
+          "issue new ones with `crema tls add NODE --force`");
     constexpr uint64_t lag_max_ms = 30'000;
     auto zones = list_in(status_, "zones");
     for (const auto& x : zones)
@@ -256,7 +265,8 @@ private:
         ++up;
       else if (own != nullptr && text_in(m, "zone") == text_in(*own, "zone") && !m.contains("vacated"))
         ++down_in_zone;
-    auto quorum = std::max(number_in(b, "r"), number_in(b, "w")), per_zone = number_in(b, "n_per_zone");
+    auto quorum = std::min<uint64_t>(std::max(number_in(b, "r"), number_in(b, "w")), members_.size()),
+         per_zone = number_in(b, "n_per_zone");
     auto is_strict = text_in(b, "quorum") == "strict",
          is_local = text_in(b, "r") == "local" || text_in(b, "w") == "local";
     auto owners = std::max({uint64_t{1}, number_in(b, "pr"), number_in(b, "pw"), is_strict ? quorum : 0});
@@ -355,8 +365,9 @@ private:
                                                                      ? "all buckets"
                                                                      : buckets_in_words(failing_, SIZE_MAX))
                   : has(level::failing) ? "some requests may be refused"
-                  : !waiting_.empty()   ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
-                                        : "all buckets still serve";
+                  : status_.contains("clients_paused") ? text_in(status_, "clients_paused") + " wait"
+                  : !waiting_.empty() ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
+                                      : "all buckets still serve";
     if (!causes.empty())
       return fmt::format("{}{}; {}", causes.front(),
                          causes.size() > 1 ? ", and " + counted(causes.size() - 1, "more problem") : "", effect);

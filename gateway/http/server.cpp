@@ -173,7 +173,7 @@ struct server::implementation {
 
   void tell_status(const exchange_ptr& to) {
     ask(&node_calls::status, [this, to](std::string json) {
-      json = completed_status(std::move(json), *env.opts().events, env.vitals.recent_failures(env));
+      json = status_completer(env)(std::move(json));
       auto known = !json.empty();
       to->answer(make_response(to->asked(), known ? status::ok : status::service_unavailable, "application/json",
                                known ? std::move(json) : R"({"error":"the status timed out"})"));

@@ -106,8 +106,9 @@ struct node_visitor {
   void answer_busy() const { answer(failed_reply(errc::busy, "too many passwords are being checked: try again")); }
 
   void operator()(status_request) const {
-    backend.status([events = env.opts().events, failures = env.vitals.recent_failures(env), then = with_text()](
-                       std::string status) { then(completed_status(std::move(status), *events, failures)); });
+    backend.status([complete = status_completer(env), then = with_text()](std::string status) {
+      then(complete(std::move(status)));
+    });
   }
   void operator()(sync_point_request x) const { backend.sync_point(x.id, with_text()); }
   void operator()(const repair_order& x) const { backend.repair(x, with_text()); }

@@ -27,8 +27,10 @@ void hot_keys::add(bucket_id bucket, std::string_view key, uint64_t requests) {
     return;
   std::pair name{bucket, std::string{key}};
   std::lock_guard lock{mutex_};
-  if (keys_.size() < keys_max || keys_.contains(name))
-    keys_[std::move(name)].requests += requests;
+  if (auto known = keys_.find(name); known != keys_.end())
+    known->second.requests += requests;
+  else if (keys_.size() < keys_max) // One sample does not show that the key is used more than once.
+    keys_[std::move(name)].requests = 1;
 }
 
 std::vector<hot_key> hot_keys::end_period(double seconds) {

@@ -59,6 +59,7 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
     auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
     auto zone = reach_in_zone(ring, bucket, owners, up, from);
     auto is_met = [&, live = count_up(owners, up)](uint32_t all, uint32_t of_owners) {
+      all = std::min(all, static_cast<uint32_t>(owners.size()));
       return up.size() >= all && live >= bucket.owners_needed(all, of_owners);
     };
     if ((is_met(bucket.r, bucket.pr) && zone.reads) || (is_met(bucket.w, bucket.pw) && zone.writes))
@@ -72,15 +73,13 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
     auto vnodes = strong_vnodes(ring, bucket);
     return 2 * count_served(ring, vnodes, up) > vnodes.size();
   }
-  auto needed = std::max(bucket.r, bucket.w);
-  if (up.size() < needed)
-    return false;
-  auto owners_needed = std::max(bucket.owners_needed(needed, std::max(bucket.pr, bucket.pw)), 1U);
   uint32_t served = 0;
   for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p) {
     auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
     auto zone = reach_in_zone(ring, bucket, owners, up, from);
-    served += count_up(owners, up) >= owners_needed && zone.reads && zone.writes ? 1 : 0;
+    auto needed = std::min(std::max(bucket.r, bucket.w), static_cast<uint32_t>(owners.size())); // As requests do.
+    auto owners_needed = std::max(bucket.owners_needed(needed, std::max(bucket.pr, bucket.pw)), 1U);
+    served += up.size() >= needed && count_up(owners, up) >= owners_needed && zone.reads && zone.writes ? 1 : 0;
   }
   return 2 * served > ring.partitions();
 }

@@ -117,7 +117,7 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
     p.late_delay = late ? p.delay : monotonic{};
     name_cause(p, gap, sending_gap);
   }
-  if (x.leaves_verdict && !p.slow.persists() && !p.is_own_pause &&
+  if (x.leaves_verdict && (p.pace == peer_pace::quick || p.cause.empty()) && !p.slow.persists() && !p.is_own_pause &&
       !(p.paused_at && now < *p.paused_at + pause_remembered))
     p.cause = "the link is congested";
   auto is_new_silence = p.delay > limit * 3 / 2 && delay_before <= limit * 3 / 2;

@@ -46,6 +46,14 @@ class Replicas(FeedCase):
         self.assertAlmostEqual(cluster["n1"].ask("MEMORY", "USAGE", "uneven", db=4), 2_500_000, delta=250_000)
         self.assertIn("no such bucket", self.crema(cluster, "explain", "k", "--bucket", "none", code=1)[1])
 
+    def test_the_verdict_tells_of_a_pause_of_the_clients(self):
+        node = self.cluster(1)["n1"]
+        wait_until(lambda: node.status()["verdict"]["level"] == "ok", SOON, "all is well")
+        node.ask("CLIENT", "PAUSE", 600_000, "WRITE")
+        self.assertEqual(node.status()["verdict"]["summary"], "clients are paused; writes wait")
+        node.ask("CLIENT", "UNPAUSE")
+        self.assertEqual(node.status()["verdict"]["level"], "ok")
+
     def test_a_hint_is_shown_from_its_fallback_to_its_owner_until_it_is_handed_over(self):
         cluster = self.cluster(4, buckets=buckets("plain", "one"), partitions=16)
         wait_until(lambda: all(map(is_level, cluster)), SOON, "all copies are complete")

@@ -38,6 +38,13 @@ TEST_F(Verdict, SaysThatAllIsWellBesideNotes) {
   EXPECT_EQ(findings().at(0)["level"], "note");
 }
 
+TEST_F(Verdict, WarnsOfTheEndOfACertificate) {
+  status["certificate_left_ms"] = 3 * 86'400'000;
+  EXPECT_EQ(first_line(), "warning: the certificate of n1 expires in 3 d 0 h; all buckets still serve");
+  status["certificate_left_ms"] = 0;
+  EXPECT_EQ(first_line(), "warning: the certificate of n1 has expired; all buckets still serve");
+}
+
 TEST_F(Verdict, GivesALostZoneOneLine) {
   take_down(4);
   EXPECT_EQ(first_line(), "warning: n5 is down; all buckets still serve");

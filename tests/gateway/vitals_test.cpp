@@ -80,12 +80,14 @@ TEST(HotKeys, EstimatesTheRateOfAPopularKeyFromFewSamples) {
   EXPECT_EQ(shown[0].key, "popular");
   EXPECT_NEAR(shown[0].per_second, 5000, 3500);
   EXPECT_EQ(shown[1].key, "quiet");
+  EXPECT_LT(shown[2].per_second, 0.1) << "it was used once";
   EXPECT_EQ(sampler.weight_of_next(61'000'000), 1U) << "a request after the load stands only for itself";
 }
 
 TEST(HotKeys, GivesTheMeanOfTheLastFourPeriods) {
   hot_keys keys;
-  keys.add(1, "k", 100'000);
+  keys.add(1, "k", 1);
+  keys.add(1, "k", 99'999);
   for (size_t i = 0; i < hot_keys::periods; ++i)
     EXPECT_DOUBLE_EQ(keys.end_period(5).at(0).per_second, 5000);
   EXPECT_TRUE(keys.end_period(5).empty());

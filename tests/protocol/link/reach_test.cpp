@@ -38,6 +38,13 @@ TEST(Reach, ABucketThatReadsOneCopyIsServedByEachOwner) {
   EXPECT_TRUE(serves_a_key(ring, {node_id{0}}));
 }
 
+TEST(Reach, AQuorumIsAtMostTheOwnersThatAForcedRemovalHasLeft) {
+  auto ring = four_nodes(false);
+  ring.owners.assign(8, {node_id{0}});
+  EXPECT_TRUE(serves_a_key(ring, {node_id{0}}));
+  EXPECT_TRUE(serves_bucket(ring, ring.buckets.front(), {node_id{0}}));
+}
+
 TEST(Reach, FallbacksDoNotCountForPrAndPw) {
   auto ring = four_nodes(true);
   ring.owners.assign(8, {node_id{0}, node_id{1}, node_id{2}});

@@ -54,6 +54,13 @@ TEST_F(SlowPeers, ALastingDelayMakesAPeerSlowAndALongerOneDown) {
   EXPECT_FALSE(shows_life);
 }
 
+TEST_F(SlowPeers, AProbationKeepsTheCauseOfTheSlowness) {
+  run(4s, 1ms, 520ms);
+  ASSERT_EQ(run(4s, 1ms, 1ms), peer_pace::probation);
+  judge.on_heartbeat(c, {.sent = now, .round_trip = 1ms, .leaves_verdict = true}, now);
+  EXPECT_EQ(judge.on_tick(now)[c].cause, "a round trip takes 520 ms");
+}
+
 TEST_F(SlowPeers, ASlowPeerThatFallsSilentHasNoCauseAnyMore) {
   EXPECT_EQ(run(4s, 1ms, 520ms), peer_pace::slow);
   run(3s, 1ms, silent);
