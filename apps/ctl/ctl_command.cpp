@@ -152,6 +152,33 @@ std::string lacking(const member_tasks& members) {
   return text;
 }
 
+/// A replica in sync has every acknowledged write. Each member is asked, because its ring may be newer than the
+/// others'.
+/// @returns a line for each strong bucket that has other replicas when `goes_on` gives up; empty if there is none.
+std::string await_strong_replicas(const nlohmann::json& status,
+                                  const std::function<bool(const std::string&)>& goes_on) {
+  constexpr std::chrono::milliseconds between{200};
+  auto lagging_at = [](const member& m) {
+    std::string why, text;
+    auto told = status_of({m.where}, why);
+    if (!told)
+      return fmt::format("{} cannot be asked about its strong buckets: {}\n", m.name, why);
+    for (const auto& b : list_in(told->tree, "strong"))
+      if (auto partitions = text_in(b, "not_in_sync"); !partitions.empty())
+        text += harmless(fmt::format("bucket {} has partitions that are not in sync ({})", text_in(b, "bucket"),
+                                     partitions)) +
+                "\n";
+    return text;
+  };
+  for (const auto& m : status.contains("strong") ? members_to_ask(status) : std::vector<member>{})
+    for (auto text = lagging_at(m); !text.empty(); text = lagging_at(m)) {
+      if (!goes_on(text))
+        return text;
+      std::this_thread::sleep_for(between);
+    }
+  return {};
+}
+
 /// Waits until everything that was written before is on the disks of all its owners.
 int sync_point(const ctl_options& options) {
   auto begun = std::chrono::steady_clock::now();
@@ -159,6 +186,16 @@ int sync_point(const ctl_options& options) {
   auto first = status_of(options.where, why);
   if (!first)
     return failed(why);
+  auto shown = begun;
+  auto goes_on = [&](const std::string& awaited) {
+    auto now = std::chrono::steady_clock::now();
+    if (!options.json && now - shown > std::chrono::seconds{2}) {
+      shown = now;
+      std::cerr << awaited;
+    }
+    return now - begun < std::chrono::seconds{options.timeout_s};
+  };
+  auto out_of_sync = await_strong_replicas(first->tree, goes_on); // The sync points then bring their logs to disk.
   member_tasks members;
   std::string unknown; // Members that cannot tell what they have.
   for (const auto& m : members_to_ask(first->tree))
@@ -166,16 +203,11 @@ int sync_point(const ctl_options& options) {
       unknown += fmt::format("{} cannot be asked, so its unreplicated writes are not covered: {}\n", m.name, error);
       members.pop_back();
     }
-  auto waits = [&] { return any_of(members, is_syncing); };
-  auto shown = begun;
-  const auto* lost = await_sync_points(members, [&] {
-    auto now = std::chrono::steady_clock::now();
-    if (!options.json && now - shown > std::chrono::seconds{2}) {
-      shown = now;
-      std::cerr << lacking(members);
-    }
-    return now - begun < std::chrono::seconds{options.timeout_s};
-  });
+  auto waits = [&] { return !out_of_sync.empty() || any_of(members, is_syncing); };
+  // After a timeout, the sync points still get a moment to name the replicas that lag.
+  auto earliest_end = std::chrono::steady_clock::now() + std::chrono::seconds{out_of_sync.empty() ? 0 : 1};
+  const auto* lost = await_sync_points(
+      members, [&] { return goes_on(lacking(members)) || std::chrono::steady_clock::now() < earliest_end; });
   if (lost != nullptr)
     return failed(fmt::format("{}: {}", lost->name(), lost->error()));
   auto reached = !waits() && unknown.empty();
@@ -187,12 +219,12 @@ int sync_point(const ctl_options& options) {
         w["of"] = m.name();
         all.push_back(std::move(w));
       }
-    std::cout << dump({{"reached", reached}, {"seconds", seconds}, {"waiting_for", all}});
+    std::cout << dump({{"reached", reached}, {"seconds", seconds}, {"waiting_for", all}, {"not_in_sync", out_of_sync}});
   }
   if (reached && !options.json)
     std::cout << fmt::format("everything written before is on the disks of all its owners ({:.1f} s)\n", seconds);
   if (waits())
-    std::cerr << fmt::format("not reached within {} s:\n{}", options.timeout_s, lacking(members));
+    std::cerr << fmt::format("not reached within {} s:\n{}{}", options.timeout_s, out_of_sync, lacking(members));
   std::cerr << unknown;
   for (const auto& m : list_in(first->tree, "members"))
     if (is_vacated_and_down(m))
@@ -252,6 +284,7 @@ int repair(const ctl_options& options) {
     watch_repair(members, !options.json);
   auto all = nlohmann::json::array();
   bool good = true, left_out = false;
+  uint64_t busy = 0;
   for (const auto& m : members) {
     auto one = m.state();
     one["node"] = m.name();
@@ -259,13 +292,21 @@ int repair(const ctl_options& options) {
       one["error"] = m.error();
     all.push_back(std::move(one));
     auto whole = options.order != "start" || (m.text("state") == "finished" && m.number("partial") == 0);
+    busy += options.order == "start" ? m.number("busy") : 0;
     left_out = left_out || (m.error().empty() && !whole);
     good = good && m.error().empty() && whole;
   }
   std::cout << (options.json ? dump(all) : format_repairs(members));
   if (left_out && !options.json)
     std::cerr << "not everything was compared: the log of each node says what was left out\n";
-  return good ? exit_ok : exit_failure;
+  // Busy keys are usual beside writers. But a member without room does not get the writes that it lacks.
+  auto all_members = list_in(first->tree, "members");
+  const auto* full = first_where(all_members, [](const auto& m) { return text_in(m, "disk") == "exhausted"; });
+  if (busy > 0 && !options.json)
+    std::cerr << "busy keys were not compared, because their writes have not reached all owners"
+              << (full != nullptr ? ": the disk of " + harmless(text_in(*full, "name")) + " has no room" : " yet")
+              << "\n";
+  return good && (busy == 0 || full == nullptr) ? exit_ok : exit_failure;
 }
 
 } // namespace

@@ -210,6 +210,8 @@ std::string cause_of_outage(const ring& ring, const node_facts& facts) {
 copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts,
                          const std::map<vnode_id, std::set<node_id>>& incomplete) {
   auto able = bucket.has_primaries() ? facts.able(ring) : fit_members(facts);
+  if (!bucket.has_primaries()) // Such a member misses new writes. In a strong bucket, the in-sync set tells that.
+    std::erase_if(able, is_one_of(facts.exhausted));
   copy_counts worst;
   for (auto partition : partitions_in_use(ring, bucket)) {
     auto holders = ring.owners_of(partition, bucket);

@@ -266,6 +266,24 @@ class FullDisk(ClusterCase):
             wait_until(lambda: all(self.levels(node) == ["ample"] * 3 for node in cluster), SOON, "all nodes know")
             self.wait_in_sync(cluster)
 
+    def test_no_tool_calls_the_copies_on_an_exhausted_disk_level(self):
+        cluster = self.cluster_on(200, 200, 200)
+        n1, _, n3 = cluster
+        n3.disk.fill()
+        wait_until(lambda: all("exhausted" in self.levels(node) for node in cluster), SOON, "all nodes know")
+        self.assertEqual(n1.ask("SET", "k", os.urandom(100_000), db=STRONG, timeout=SOON), "OK")
+        wait_until(lambda: n1.status()["strong"][0]["not_in_sync"], SOON, "n3 is left out")
+        done = n1.ctl("sync-point", "--timeout", 1)
+        self.assertEqual((done.returncode, "not in sync (n3: 1)" in done.stderr), (1, True), done.stderr)
+        self.assertEqual(n1.ask("SET", "k", os.urandom(100_000), db=EVENTUAL, timeout=SOON), "OK")
+        done = n1.ctl("repair", "--bucket", "eventual", timeout=SOON)
+        self.assertEqual((done.returncode, "n3 has no room" in done.stderr), (1, True), done.stdout + done.stderr)
+        status = n1.status()
+        self.assertEqual([b["copies_live"] for b in status["buckets"]], [2] * len(BUCKETS))
+        self.assertNotIn("replicas are catching up", str(status["verdict"]))
+        n3.disk.free()
+        self.assertEqual(n1.ctl("sync-point", "--timeout", int(SOON), timeout=2 * SOON).returncode, 0)
+
     def test_nodes_start_on_disks_without_a_free_byte_and_deletes_give_them_room(self):
         cluster = self.cluster_on(100, 100, 100)
         n1 = cluster["n1"]
