@@ -185,6 +185,8 @@ int report_backups(const backup_options& options) {
                                state == "complete" ? "is whole" : "has intact files, and is " + state,
                                x.left_out.empty() ? "" : "; --bucket has left out " + harmless(joined(x.left_out)));
   }
+  if (options.check && !options.json && !options.quiet && !found.empty())
+    std::cout << "the newest was begun at " << moment_in_words(backups.find(found.rbegin()->first)->begun_ms) << "\n";
   if (options.json)
     print_json({{"backups", std::move(all)}}, errors);
   else if (options.list && is_open)

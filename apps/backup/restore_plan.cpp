@@ -156,8 +156,9 @@ public:
       return reuse(saved, *there);
     result.refusals.push_back(fmt::format(
         "bucket {0} is of another kind here: {1}; in the backup: {2} (allowed: --bucket {3} --into NAME, which makes a "
-        "new one; or without the one here: 'crema ctl bucket drop {0}')",
-        name, there->kind(), saved.kind(), saved.name()));
+        "new one{4})",
+        name, there->kind(), saved.kind(), saved.name(),
+        name == saved.name() ? "; or without the one here: 'crema ctl bucket drop " + name + "'" : ""));
   }
 
   restore_plan result;

@@ -192,6 +192,8 @@ json brief_status(json status) {
                                  "clients_paused",
                                  "clients_paused_ms",
                                  "certificate_left_ms",
+                                 "busy_scripts",
+                                 "at_maxclients",
                                  "tombstones",
                                  "uneven_data",
                                  "uneven_load",

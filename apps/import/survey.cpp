@@ -23,9 +23,9 @@ result<const bucket_facts*> route_db(const import_options& options, const marked
   const auto* bucket = name ? target.find_bucket(*name) : nullptr;
   if (name && bucket == nullptr)
     return fail(errc::not_owner,
-                fmt::format("db {0}: the cluster has no bucket {1} ('crema ctl bucket create NAME db={0} "
+                fmt::format("db {0}: the cluster has no bucket {1} ('crema ctl bucket create {2} "
                             "mode=strong transactions=bucket' makes one, --db {0}:BUCKET names another)",
-                            db, *name));
+                            db, *name, protocol::parse_whole<uint16_t>(*name) ? "NAME db=" + *name : *name));
   if (bucket != nullptr && for_log && !target.has_transactions(*bucket))
     return fail(fmt::format("db {0}: replication and append-only files need a strong bucket "
                             "to apply each command once, and bucket {1} {2} (allowed: --db {0}:BUCKET "

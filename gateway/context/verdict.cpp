@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace crema::gateway {
@@ -50,6 +51,7 @@ public:
     add_incidents();
     add_limits();
     add_buckets();
+    add_other_zones();
     add_backup();
     add_notes();
     std::stable_sort(found_.begin(), found_.end(), [](const auto& a, const auto& b) { return a.rank < b.rank; });
@@ -195,10 +197,14 @@ private:
       add(level::warning, "this status is incomplete", "a part of this node has not answered");
   }
 
+  bool has_full_disk() const {
+    return any_of(members_,
+                  [](const json& m) { return text_in(m, "disk") == "full" || text_in(m, "disk") == "exhausted"; });
+  }
+
   /// A finding of the level `failing` makes requests fail, although their buckets have a quorum.
   void add_limits() {
-    auto is_full = any_of(
-        members_, [](const json& m) { return text_in(m, "disk") == "full" || text_in(m, "disk") == "exhausted"; });
+    auto is_full = has_full_disk();
     add_field(is_full ? level::failing : level::warning, "disks", is_full ? "a disk is full" : "a disk is nearly full");
     add_field(level::failing, "out_of_memory", "a memory budget is used up");
     add_field(number_in(counters_, "tombstone_level") > 1 ? level::failing : level::warning, "tombstones",
@@ -206,6 +212,12 @@ private:
     add_field(level::failing, "slow_links", "the links are too slow");
     if (auto text = text_in(status_, "paused"); !text.empty())
       found_.push_back({level::warning, "a change is paused", text + "; `crema ctl resume` continues it"});
+    if (auto busy = texts_in(status_, "busy_scripts"); !busy.empty())
+      add(level::failing, "a script runs for too long",
+          "writes to " + buckets_in_words(busy, SIZE_MAX) +
+              " can get BUSY until it ends, or until SCRIPT KILL or FUNCTION KILL");
+    if (field_in(status_, "at_maxclients") == true)
+      add(level::failing, text_in(status_, "node") + " has reached maxclients", "it refuses further clients");
     if (status_.contains("clients_paused"))
       add(level::warning, "clients are paused",
           fmt::format("CLIENT PAUSE holds {} for another {}; CLIENT UNPAUSE ends it",
@@ -254,24 +266,49 @@ private:
     return joined(parts, "; ");
   }
 
+  /// True if the bucket needs a majority of its owners in the coordinator's zone, and that zone may lack one.
+  bool lacks_local_quorum(const json& b, const std::string& zone) const {
+    uint64_t down = count_if(members_, [&zone](const json& m) {
+      return text_in(m, "zone") == zone && text_in(m, "state") != "up" && !m.contains("vacated");
+    });
+    auto per_zone = number_in(b, "n_per_zone");
+    return text_in(b, "quorum") == "strict" && (text_in(b, "r") == "local" || text_in(b, "w") == "local") &&
+           per_zone > 0 && 2 * down >= per_zone;
+  }
+
+  std::string own_zone() const {
+    const auto* own =
+        first_where(members_, [this](const json& m) { return text_in(m, "name") == text_in(status_, "node"); });
+    return own != nullptr ? text_in(*own, "zone") : "";
+  }
+
+  /// The members of such a zone are up, and refuse the requests of their clients.
+  void add_other_zones() {
+    std::set<std::string> zones;
+    for (const auto& m : members_)
+      if (text_in(m, "state") == "up")
+        zones.insert(text_in(m, "zone"));
+    zones.erase(own_zone());
+    for (const auto& zone : zones) {
+      name_list names;
+      for (const auto& b : list_in(status_, "buckets"))
+        if (lacks_local_quorum(b, zone))
+          names.push_back(text_in(b, "name"));
+      if (!names.empty())
+        add(level::failing, zone + " lacks a local quorum",
+            "requests to its nodes fail in " + buckets_in_words(names, SIZE_MAX));
+    }
+  }
+
   /// True if the worst partition of a leaderless bucket misses a quorum. A fallback has none of the older keys, so even
   /// a sloppy quorum needs one owner.
   bool lacks_owners(const json& b) const {
-    const auto* own =
-        first_where(members_, [this](const json& m) { return text_in(m, "name") == text_in(status_, "node"); });
-    uint64_t up = 0, down_in_zone = 0;
-    for (const auto& m : members_)
-      if (text_in(m, "state") == "up")
-        ++up;
-      else if (own != nullptr && text_in(m, "zone") == text_in(*own, "zone") && !m.contains("vacated"))
-        ++down_in_zone;
-    auto quorum = std::min<uint64_t>(std::max(number_in(b, "r"), number_in(b, "w")), members_.size()),
-         per_zone = number_in(b, "n_per_zone");
-    auto is_strict = text_in(b, "quorum") == "strict",
-         is_local = text_in(b, "r") == "local" || text_in(b, "w") == "local";
+    uint64_t up = count_if(members_, [](const json& m) { return text_in(m, "state") == "up"; });
+    auto quorum = std::min<uint64_t>(std::max(number_in(b, "r"), number_in(b, "w")), members_.size());
+    auto is_strict = text_in(b, "quorum") == "strict";
     auto owners = std::max({uint64_t{1}, number_in(b, "pr"), number_in(b, "pw"), is_strict ? quorum : 0});
     return up < quorum || (b.contains("copies_live") && number_in(b, "copies_live") < owners) ||
-           (is_strict && is_local && per_zone > 0 && 2 * down_in_zone >= per_zone);
+           lacks_local_quorum(b, own_zone());
   }
 
   /// Buckets in the same trouble share a line.
@@ -302,7 +339,7 @@ private:
     fails_everywhere_ = failing_.size() == buckets.size();
     for (const auto& [trouble, names] : by_trouble)
       found_.push_back({level::warning, "", buckets_in_words(names, buckets.size()) + ": " + trouble});
-    if (!short_of_copies.empty() && !lacks_members_)
+    if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
       add(level::warning, "replicas are catching up",
           "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
   }

@@ -112,7 +112,7 @@ void count_answered(const call& c, std::string_view reply, uint64_t micros, bool
 
 void count_key_use(const call& c, uint64_t weight) {
   constexpr size_t counted_max = 4;
-  if (!c.spec.accepts(c.args.size()) || c.spec.has(flag::has_secrets))
+  if (!c.spec.accepts(c.args.size()) || c.spec.has(flag::has_secrets) || c.spec.name == "kv.snapshot")
     return;
   std::vector<size_t> keys;
   c.spec.for_each_key(c.args, [&keys](size_t i, unsigned) { keys.push_back(i); });

@@ -22,15 +22,16 @@ uint64_t request_sampler::sample(uint64_t now_us) {
 }
 
 void hot_keys::add(bucket_id bucket, std::string_view key, uint64_t requests) {
-  constexpr size_t keys_max = 4096; // A popular key finds its place early in a period.
+  constexpr size_t keys_max = 4096;      // A popular key finds its place early in a period.
+  constexpr uint64_t chance_samples = 2; // Among many keys, some are sampled so often without being popular.
   if (key.size() > key_bytes_max)
     return;
   std::pair name{bucket, std::string{key}};
   std::lock_guard lock{mutex_};
-  if (auto known = keys_.find(name); known != keys_.end())
-    known->second.requests += requests;
-  else if (keys_.size() < keys_max) // One sample does not show that the key is used more than once.
-    keys_[std::move(name)].requests = 1;
+  if (keys_.size() >= keys_max && !keys_.contains(name))
+    return;
+  auto& counted = keys_[std::move(name)].requests;
+  counted += counted < chance_samples ? 1 : requests;
 }
 
 std::vector<hot_key> hot_keys::end_period(double seconds) {

@@ -54,6 +54,22 @@ class Replicas(FeedCase):
         node.ask("CLIENT", "UNPAUSE")
         self.assertEqual(node.status()["verdict"]["level"], "ok")
 
+    def test_the_verdict_tells_of_a_busy_script_and_of_maxclients(self):
+        node = self.cluster(1, buckets=buckets("one"))["n1"]
+
+        def summary():
+            return json.loads(ask(node, "GET", "/status").body)["verdict"]["summary"]
+
+        self.write(node, 0, [("CONFIG", "SET", "busy-reply-threshold", 1)])
+        with node.client(SOON) as client:
+            client.socket.sendall(b'EVAL "while true do end" 0\r\n')
+            wait_until(lambda: "a script runs for too long" in summary(), SOON, "the verdict names the script")
+            self.assertEqual(node.ask("SCRIPT", "KILL"), "OK")
+            client.read_reply()
+            self.assertEqual(client.call("CONFIG", "SET", "maxclients", 1), "OK")
+            wait_until(lambda: "n1 has reached maxclients" in summary(), SOON, "the verdict names the limit")
+            self.assertEqual(client.call("CONFIG", "SET", "maxclients", 100), "OK")
+
     def test_a_hint_is_shown_from_its_fallback_to_its_owner_until_it_is_handed_over(self):
         cluster = self.cluster(4, buckets=buckets("plain", "one"), partitions=16)
         wait_until(lambda: all(map(is_level, cluster)), SOON, "all copies are complete")

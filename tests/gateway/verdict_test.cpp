@@ -126,6 +126,14 @@ TEST_F(Verdict, FailsABucketOfWhichOnePartitionHasTooFewOwners) {
   EXPECT_EQ(first_line(), "warning: n2 is down; all buckets still serve");
 }
 
+TEST_F(Verdict, TellsOfAnotherZoneWhoseLastNodeLacksALocalQuorum) {
+  status["buckets"][0].update(json::parse(R"({"quorum": "strict", "r": "local", "w": "local", "n_per_zone": 2})"));
+  take_down(4);
+  EXPECT_EQ(first_line(), "failing: east lacks a local quorum, and 1 more problem; some requests may be refused");
+  take_down(5);
+  EXPECT_EQ(first_line(), "warning: east is down; all buckets still serve");
+}
+
 TEST_F(Verdict, DoesNotCallMissingCopiesWell) {
   status["buckets"][1]["copies_live"] = 2;
   EXPECT_EQ(first_line(), "warning: replicas are catching up; all buckets still serve");

@@ -86,8 +86,8 @@ TEST(HotKeys, EstimatesTheRateOfAPopularKeyFromFewSamples) {
 
 TEST(HotKeys, GivesTheMeanOfTheLastFourPeriods) {
   hot_keys keys;
-  keys.add(1, "k", 1);
-  keys.add(1, "k", 99'999);
+  for (uint64_t weight : {500, 500, 99'998}) // The first two samples stand only for themselves.
+    keys.add(1, "k", weight);
   for (size_t i = 0; i < hot_keys::periods; ++i)
     EXPECT_DOUBLE_EQ(keys.end_period(5).at(0).per_second, 5000);
   EXPECT_TRUE(keys.end_period(5).empty());
