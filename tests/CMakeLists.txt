@@ -116,6 +116,8 @@ if(NOT CREMA_CAF_FREE)
       COMMAND crema sim --seed 9715201 --nodes 3 --minutes 1 --buckets registers,siblings,threads,tallies --quiet)
     add_test(NAME simulation.no_primary_on_a_narrow_link
       COMMAND crema sim --seed 9402048 --nodes 3 --minutes 1 --buckets sharded --quiet)
+    add_test(NAME simulation.dead_receiver_is_no_narrow_link
+      COMMAND crema sim --seed 9829034 --nodes 3 --minutes 1 --buckets sharded --quiet)
     add_test(NAME simulation.vacated_newcomer COMMAND crema sim --overlaps --seed 500286 --quiet)
     add_test(NAME simulation.new_disk_in_the_first_epoch COMMAND crema sim --overlaps --seed 600006 --quiet)
     add_test(NAME simulation.owners_fail_as_a_change_completes COMMAND crema sim --overlaps --seed 601258 --quiet)

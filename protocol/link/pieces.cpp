@@ -52,8 +52,10 @@ std::optional<piece_queue::message> piece_queue::take(lease_instant now) {
   if (size <= whole_bytes_max(first.is_background)) {
     next.bytes = std::move(first.bytes);
   } else {
-    if (now >= last_piece_ + receipt_wait_max)
+    if (now >= last_piece_ + receipt_wait_max) {
       unconfirmed_.clear();
+      backlog_since_.reset(); // The receiver may be an actor of a dead process, which says nothing about the link.
+    }
     auto waits = has_receipts_ && queued_bytes_ <= queued_bytes_max();
     auto& window = first.is_background ? *background_ : *foreground_;
     if (waits && !window.has_room()) {

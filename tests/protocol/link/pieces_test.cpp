@@ -96,5 +96,20 @@ TEST(Pieces, GiveNothingIfOneIsLostUntilAllComeAgain) {
   }
 }
 
+TEST(Pieces, AreABacklogOnlyWhileReceiptsCome) {
+  for (auto has_receiver : {true, false}) {
+    piece_queue queue{100, true};
+    queue.add({0, std::string(1900, 'x')});
+    uint64_t backlog_bytes = 0;
+    for (milliseconds now{10'000}; !queue.empty(); now += milliseconds{600}) {
+      take_all(queue, now);
+      backlog_bytes += queue.take_backlog_bytes();
+      if (has_receiver)
+        queue.on_receipt(lease_instant{now + milliseconds{500}});
+    }
+    EXPECT_EQ(backlog_bytes > 0, has_receiver);
+  }
+}
+
 } // namespace
 } // namespace crema::protocol::pieces_test
