@@ -13,6 +13,8 @@
 #include <iostream>
 #include <thread>
 
+#include <unistd.h>
+
 namespace crema::cli {
 
 namespace {
@@ -73,8 +75,9 @@ private:
     return std::nullopt;
   }
 
+  /// Scripts compare the output, so only a terminal gets this note.
   void tell_scope() const {
-    if (!options_.json)
+    if (!options_.json && ::isatty(STDERR_FILENO) != 0)
       std::cerr << "only members and buckets were compared: a node reads its other settings when it starts\n";
   }
 

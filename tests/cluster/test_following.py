@@ -145,7 +145,10 @@ class Backups(FollowCase):
             for db, name in enumerate(("plain", "one")):
                 self.write(node, db, of_every_type(name, round_number))
             last = self.next_point(cluster)["backup"]
-        wait_until(lambda: last not in [x["backup"] for x in self.points(cluster)], 120 + SOON, "the point is thinned", every=1)
+        # The first point of a minute stays, and a listing would postpone the thinning.
+        folders = [cluster.directory / "saved" / f"{number:04}" for number in (last, self.next_point(cluster)["backup"])]
+        self.assertTrue(folders[1].exists())
+        wait_until(lambda: not all(x.exists() for x in folders), 120 + SOON, "a point is thinned", every=1)
         self.crema(cluster, "backup", "saved", "--check")
         self.assertEqual(node.status()["backup"]["late_after_ms"], 300_000)
         for db, name in enumerate(("plain", "one")):
