@@ -35,8 +35,11 @@ public:
   bool any_has_ended() const { return !ended_.empty(); }
   ended_orders take_ended() { return std::exchange(ended_, {}); }
 
-  void on_no_majority(monotonic_time now) { no_majority_ = now; }
-  void on_epoch() { no_majority_.reset(); }
+  void on_no_majority(monotonic_time now) { failure_ = no_majority_ = now; }
+  void on_disk_failure(monotonic_time now) { failure_ = now; }
+  void on_epoch() { no_majority_ = failure_ = std::nullopt; }
+  /// The last attempt at the next epoch that failed for a cause which an immediate retry would meet again.
+  std::optional<monotonic_time> last_failure() const { return failure_; }
   /// True if an attempt at the next epoch has found no majority.
   bool lacked_majority() const { return no_majority_.has_value(); }
   bool lacked_majority_within(monotonic_time span, monotonic_time now) const {
@@ -47,7 +50,7 @@ private:
   uint64_t next_id_ = 1;
   std::map<uint64_t, order> running_;
   ended_orders ended_;
-  std::optional<monotonic_time> no_majority_;
+  std::optional<monotonic_time> no_majority_, failure_;
 };
 
 } // namespace crema

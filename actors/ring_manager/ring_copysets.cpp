@@ -31,7 +31,7 @@ void propose_first_copysets(ring_manager_self self) {
   auto& st = self->state;
   if (st.first_copysets && !has_first_table_to_divide(st.ring()))
     st.first_copysets.reset();
-  if (!st.first_copysets || !st.is_idle() || !st.agreed->may_vote() || st.found_no_majority_just_now())
+  if (!st.first_copysets || !st.is_idle() || !st.agreed->may_vote() || st.has_failed_just_now())
     return;
   if (!wants_copysets(st))
     return st.first_copysets->reset();

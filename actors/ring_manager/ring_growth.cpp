@@ -18,7 +18,7 @@ void admit_candidates(ring_manager_self self) {
     auto* plan = std::get_if<protocol::topology_plan>(&planned);
     if (plan == nullptr) // An earlier change has to settle first. on_join() has refused what can never be planned.
       continue;
-    if (st.candidates.admission.waited(st.now()) < turn(st) || st.found_no_majority_just_now())
+    if (st.candidates.admission.waited(st.now()) < turn(st) || st.has_failed_just_now())
       return;
     st.candidates.admission.reset();
     return propose(self, std::move(plan->after), {nullptr, "join " + name});

@@ -114,6 +114,8 @@ void settle(ring_manager_self self) {
   for (const auto& [order, outcome] : st.orders.take_ended()) {
     if (outcome.what == protocol::agreement_outcome::result::no_majority)
       st.orders.on_no_majority(st.now());
+    if (outcome.what == protocol::agreement_outcome::result::disk_failed)
+      st.orders.on_disk_failure(st.now());
     if (order.again && order.again(outcome))
       continue;
     auto told = outcome_json(st, outcome);
@@ -155,10 +157,10 @@ void step_if_due(ring_manager_self self) {
     step = protocol::plan_expulsion(st.ring(), [&st](node_id x) { return x == st.env->self || st.peers.contains(x); });
   if (!step)
     return st.next_step.reset();
-  if (st.next_step.waited(st.now()) < turn(st) || st.found_no_majority_just_now())
+  if (st.next_step.waited(st.now()) < turn(st) || st.has_failed_just_now())
     return;
   st.next_step.reset();
-  st.env->log->log(st.orders.lacked_majority() ? spdlog::level::debug : spdlog::level::info, "proposing epoch {}: {}",
+  st.env->log->log(st.orders.last_failure() ? spdlog::level::debug : spdlog::level::info, "proposing epoch {}: {}",
                    step->next.epoch, step->why);
   propose(self, step->next, {nullptr, step->why});
 }

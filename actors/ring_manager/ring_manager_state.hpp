@@ -102,7 +102,10 @@ struct ring_manager_state : protocol::agreement_outbox {
   const protocol::ring& ring() const { return *newest; }
   /// True if no proposal of this node is under way, and the newest ring is published.
   bool is_idle() const { return !agreed->busy() && publisher.has_published(newest); }
-  bool found_no_majority_just_now() const { return orders.lacked_majority_within(std::chrono::seconds{1}, now()); }
+  bool has_failed_just_now() const {
+    auto at = orders.last_failure();
+    return at && now() - *at < std::chrono::seconds{1};
+  }
 
   stateful<ring_manager_state>* self = nullptr;
   env_ptr env;

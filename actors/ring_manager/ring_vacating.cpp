@@ -62,7 +62,7 @@ void watch_absences(ring_manager_self self) {
       outlook.is_blocked || (st.ring().joint() && (!st.vacating.notes.empty() || protocol::has_open_moves(st.ring())));
   auto is_due = outlook.step ? st.vacating.due.waited(st.now()) >= turn(st)
                              : needs_reports && st.now() >= st.vacating.surveyed + survey_interval + 10 * turn(st);
-  if (!is_due || st.found_no_majority_just_now())
+  if (!is_due || st.has_failed_just_now())
     return;
   st.vacating.surveyed = st.now();
   st.sizes->survey([self] { propose_vacating(self); });
