@@ -112,6 +112,10 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.repair_in_two_steps COMMAND crema sim --seed 300189 --minutes 1 --quiet)
     add_test(NAME simulation.fruitless_pruning_ends COMMAND crema sim --seed 1002957 --minutes 1 --quiet)
     add_test(NAME simulation.feed_outlives_a_cut_off_node COMMAND crema sim --sites --seed 7501122 --nodes 6 --minutes 1 --quiet)
+    add_test(NAME simulation.feed_does_not_begin_at_a_cut_off_node
+      COMMAND crema sim --seed 942 --nodes 3 --minutes 1 --faults partition,crash,disk --buckets threads --quiet)
+    add_test(NAME simulation.proposer_with_a_full_disk_pauses
+      COMMAND crema sim --seed 256 --nodes 3 --minutes 1 --faults loss,partition,disk --buckets siblings,threads --quiet)
     add_test(NAME simulation.postponed_settlement_trims_the_log
       COMMAND crema sim --seed 9715201 --nodes 3 --minutes 1 --buckets registers,siblings,threads,tallies --quiet)
     add_test(NAME simulation.no_primary_on_a_narrow_link

@@ -84,7 +84,7 @@ private:
     return asked;
   }
 
-  /// An owner that is no source has an older ring.
+  /// An owner that is no source has an older ring, or may have lost writes. A next owner that is being filled has not.
   bool is_owner(node_id node, partition_id partition) const {
     return contains(owners_[bucket_.in_one_partition ? 0 : partition], node);
   }

@@ -61,10 +61,8 @@ feed_mark feed_reader::mark_of(vnode_id id, uint64_t known) {
   const auto* at = vnodes_.get(id);
   if (at == nullptr)
     return {};
-  auto is_owner = at->role == protocol::vnode_role::owner;
-  if (is_owner && at->state != protocol::vnode_state::complete)
-    return {feed_mark::kind::unreadable};
-  feed_mark x{is_owner ? feed_mark::kind::source : feed_mark::kind::hints, commit_.readable_clock(at->node),
+  auto is_source = at->role == protocol::vnode_role::owner && at->state == protocol::vnode_state::complete;
+  feed_mark x{is_source ? feed_mark::kind::source : feed_mark::kind::hints, commit_.readable_clock(at->node),
               at->closed};
   if (x.clock->hash() == known)
     x.clock.reset();

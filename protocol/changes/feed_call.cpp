@@ -48,12 +48,12 @@ void feed_call::take_survey(size_t index, partition_survey survey) {
     x.cause = is_strong_ ? "a partition has no primary that serves" : "no owner of a partition can be read";
     return;
   }
-  x.has_answered = true;
+  x.has_place = true;
   is_strong_ ? survey_primary(index) : survey_owners(index, survey);
 }
 
 const feed_call::part* feed_call::unplaced_part() const {
-  return result_.cursor.is_placed ? nullptr : first_where(parts_, [](const part& x) { return !x.has_answered; });
+  return result_.cursor.is_placed ? nullptr : first_where(parts_, [](const part& x) { return !x.has_place; });
 }
 
 void feed_call::survey_primary(size_t index) {
@@ -80,8 +80,12 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
     x.goal.join(*answer.mark.clock);
     is_intact = take_closed(place, answer.mark.closed) && is_intact;
   }
-  if (!result_.cursor.is_placed)
+  if (survey.unread.size() >= survey.write_quorum && !result_.cursor.is_reachable)
+    x.cause = joined(survey.unread) + " cannot be asked, and may have acknowledged writes alone";
+  if (!result_.cursor.is_placed) {
     place.have = *x.sources.front().mark.clock;
+    x.has_place = !survey.is_cut_off || x.cause.empty(); // The others may have trimmed what this node has missed.
+  }
   if (!is_intact || (survey.unread.empty() && !x.goal.covers(place.seen()) && !planted(bug::feed_ignores_lost_write)))
     result_.failed = too_old(feed_loss::lost_write);
   if (result_.cursor.is_placed && keys_left_ == 0) { // The consumer may have read a large key at any of them.
@@ -89,8 +93,6 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
       place.doubtful.join(*source.mark.clock);
     place.doubtful.subtract(place.have);
   }
-  if (survey.unread.size() >= survey.write_quorum && !result_.cursor.is_reachable)
-    x.cause = joined(survey.unread) + " cannot be asked, and may have acknowledged writes alone";
   // An owner that lacks a given write would take keys back in time, so it is asked only if no other one can be.
   auto lacks_some = [&place](const auto& source) { return !source.mark.clock->covers(place.have); };
   std::stable_partition(x.sources.begin(), x.sources.end(), [&](const auto& source) { return !lacks_some(source); });

@@ -79,7 +79,7 @@ private:
     std::vector<partition_survey::answer> sources; // The next one to ask is the first.
     dot_clock goal;
     feed_mark primary;
-    bool has_answered = false;
+    bool has_place = false;
     uint64_t backlog = 0; // The estimated keys in the log. 0: it need not be read.
     std::string cause;    // Not empty: the goal may lack acknowledged writes, or cannot be reached.
   };

@@ -13,7 +13,7 @@ struct feed_mark {
     absent = 0,     ///< Nothing.
     unreadable = 1, ///< It is an incomplete owner, has another ring, or is not the serving primary.
     source = 2,     ///< It can give pages.
-    hints = 3,      ///< It has writes that it has to hand to the owners.
+    hints = 3,      ///< It has writes, but no complete copy.
   };
   static constexpr uint64_t unknown_age = UINT32_MAX;
 

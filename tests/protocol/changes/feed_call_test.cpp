@@ -163,6 +163,16 @@ TEST_F(ChangeFeed, OutlivesACallAtANodeThatHasBeenCutOffForLong) {
   EXPECT_FALSE(is_too_old({0, 1}));
 }
 
+TEST_F(ChangeFeed, DoesNotBeginAtANodeThatHasBeenCutOffForLong) {
+  for (size_t i : {0, 1}) {
+    owners[i].write({7, 1}, "k", "new");
+    owners[i].dropped = owners[i].known;
+  }
+  EXPECT_EQ(call({2}).reached, feed_result::state::waiting);
+  EXPECT_FALSE(is_too_old({0, 1}));
+  EXPECT_EQ(copy["k"], "new");
+}
+
 TEST_F(ChangeFeed, TellsOfALostWriteOnceAllOwnersAnswerWithoutIt) {
   call(all);
   owners[0].write({7, 1}, "k", "v");
