@@ -52,7 +52,7 @@ std::optional<change> change_in(std::vector<resp_reply>& fields) {
 
 result<feed_batch> read_feed(pipeline& nodes, const std::string& cursor, const command_words& options) {
   constexpr const char* unreadable = "the reply to KV.CHANGES cannot be read: the node is of another release";
-  command_words words{"KV.CHANGES", cursor};
+  command_words words{"KV.CHANGES", cursor, "UNFILTERED"};
   words.insert(words.end(), options.begin(), options.end());
   auto told = interrupted() ? std::nullopt : nodes.ask(words);
   if (!told)

@@ -140,6 +140,22 @@ bool may_read_key(const user& who, bucket_ref bucket, std::string_view key, cons
          });
 }
 
+bool may_read_all_keys(const user& who, bucket_ref bucket, std::string_view prefix, const command& by) {
+  return std::any_of(who.selectors.begin(), who.selectors.end(), [&](const selector& x) {
+    return is_allowed(x, by) && has_bucket(x, bucket) && (x.has_all_keys() || may_read_prefix(x, prefix));
+  });
+}
+
+bool may_select(const user& who, bucket_ref bucket) {
+  auto db = bucket.db.value_or(0);
+  if (db == 0 || std::ranges::all_of(who.selectors, [](const selector& x) { return x.dbs.empty(); }))
+    return true;
+  auto is_allowed_by = [&who](std::string_view word) {
+    return judge(who, *resp::find_command("select"), {"select", word}, {}).why == denial::none;
+  };
+  return is_allowed_by(std::to_string(db)) || is_allowed_by(bucket.name);
+}
+
 bool may_use_bucket(const user& who, bucket_ref bucket) {
   return std::any_of(who.selectors.begin(), who.selectors.end(),
                      [&](const selector& x) { return has_bucket(x, bucket); });

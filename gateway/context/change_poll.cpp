@@ -54,6 +54,7 @@ result<change_poll> change_poll::begin(const environment& env, const protocol::b
       partition.complete_ms = 0;
   x.pattern_ = std::move(wanted.pattern);
   x.count_ = std::min(wanted.count, protocol::feed_query::count_max);
+  x.is_unfiltered_ = wanted.unfiltered;
   x.begins_now_ = wanted.cursor == "$";
   if (wanted.block_ms && wanted.count > 0)
     x.until_us_ =
@@ -63,6 +64,13 @@ result<change_poll> change_poll::begin(const environment& env, const protocol::b
 
 protocol::feed_query change_poll::next_query(const environment& env) {
   return {std::move(told.cursor), std::exchange(begins_now_, false), count_, env.cluster_ms()};
+}
+
+std::string change_poll::denial_of(const acl::user& who, const protocol::bucket& bucket) const {
+  auto prefix = std::string_view{pattern_}.substr(0, pattern_.find_first_of("*?[\\"));
+  if (!is_unfiltered_ || acl::may_read_all_keys(who, bucket, prefix, *find_command("kv.changes")))
+    return {};
+  return "this user may not read all keys that begin as the pattern does, so the copy could lack keys";
 }
 
 change_poll::next change_poll::take(protocol::feed_result found, const environment& env, const acl::user& who,

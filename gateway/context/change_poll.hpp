@@ -19,6 +19,7 @@ public:
     uint64_t count = protocol::feed_query::usual_count;
     std::optional<uint64_t> block_ms{}; ///< 0: without a limit.
     bool reachable = false;
+    bool unfiltered = false; ///< The call fails if the user may not read all keys that can fit the pattern.
   };
   /// Fails with errc::behind if the cursor is too old. The texts have no error code, here and in `failed`.
   static result<change_poll> begin(const environment& env, const protocol::bucket& bucket, options wanted);
@@ -28,6 +29,9 @@ public:
   /// @param who with its present rights.
   next take(protocol::feed_result found, const environment& env, const acl::user& who, const protocol::bucket& bucket);
 
+  /// Why the call is refused to this user although it may run the command. Empty: it is not.
+  std::string denial_of(const acl::user& who, const protocol::bucket& bucket) const;
+
   /// The answer, once take() has asked for it.
   protocol::feed_result told;
 
@@ -35,7 +39,7 @@ private:
   uint64_t pauses_ = 0;
   std::string pattern_;
   uint64_t count_ = 0, until_us_ = 0;
-  bool begins_now_ = false;
+  bool begins_now_ = false, is_unfiltered_ = false;
 };
 
 /// A reply whose `feed` is the result.

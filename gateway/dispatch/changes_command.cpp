@@ -18,6 +18,8 @@ result<change_poll::options> parse_options(const call& c) {
     auto option = to_upper(in.next().substr(0, 16));
     if (option == "REACHABLE") {
       wanted.reachable = true;
+    } else if (option == "UNFILTERED") {
+      wanted.unfiltered = true;
     } else if (option == "MATCH" && in.more()) {
       wanted.pattern = in.next();
     } else if ((option == "COUNT" || option == "BLOCK") && in.more()) {
@@ -107,7 +109,10 @@ struct polling {
       return fail("NOPERM the user of this connection has been removed");
     const argument_views args{"kv.changes", "0"};
     auto verdict = acl::judge(*who, *find_command(args), args, *bucket);
-    return verdict.why == acl::denial::none ? result<acl::user_ptr>{who} : fail(acl::in_words(verdict));
+    if (verdict.why != acl::denial::none)
+      return fail(acl::in_words(verdict));
+    auto denial = poll.denial_of(*who, *bucket);
+    return denial.empty() ? result<acl::user_ptr>{who} : fail("NOPERM " + denial);
   }
 
   bool operator()(completion& done) {

@@ -88,12 +88,15 @@ result<change_poll::options> options_in(const target& where) {
       return wrong("a number from 0 to 300000");
     else if (name == "wait_ms")
       wanted.block_ms = *number != 0 ? number : std::nullopt;
-    else if (name == "reachable" && value != "true" && value != "false")
+    else if ((name == "reachable" || name == "unfiltered") && value != "true" && value != "false")
       return wrong("true, false");
     else if (name == "reachable")
       wanted.reachable = value == "true";
+    else if (name == "unfiltered")
+      wanted.unfiltered = value == "true";
     else
-      return fail("unknown parameter '" + name.substr(0, 64) + "' (allowed: cursor, match, limit, wait_ms, reachable)");
+      return fail("unknown parameter '" + name.substr(0, 64) +
+                  "' (allowed: cursor, match, limit, wait_ms, reachable, unfiltered)");
   }
   return wanted;
 }
@@ -124,6 +127,8 @@ struct data_service::changes : std::enable_shared_from_this<changes> {
     auto user = present_user(service.env_, *who);
     if (auto denied = may_follow(*user, bucket))
       return to->answer(refuse(to->asked(), *denied));
+    if (auto denial = poll.denial_of(*user, bucket); !denial.empty())
+      return to->answer(refuse(to->asked(), make_problem("not_allowed", denial)));
     auto next = poll.take(std::move(found), service.env_, *user, bucket);
     if (poll.told.failed)
       return to->answer(refuse(to->asked(), problem_of_feed(*poll.told.failed)));

@@ -42,6 +42,8 @@ std::optional<problem> refuse_to(const acl::user& who, const char* command, cons
     return make_problem("not_allowed",
                         "this needs the command " + std::string{spec.name} + ", which rename-command has disabled");
   auto found = acl::judge(who, spec, args, bucket);
+  if (found.why == acl::denial::none && !acl::may_select(who, bucket))
+    found = {acl::denial::bucket, std::string{bucket.name}};
   if (found.why == acl::denial::none)
     return std::nullopt;
   return make_problem("not_allowed", "user '" + who.name + "' may not do this: it needs the right to " +

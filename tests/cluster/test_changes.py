@@ -1,15 +1,17 @@
 """The change feed, over RESP and HTTP."""
 
 import json
+import os
 import shutil
 import subprocess
 import urllib.error
 import urllib.request
 
 import resp
-from feed_case import KINDS, SOON, Consumer, FeedCase, contents
+from feed_case import KINDS, SOON, Consumer, FeedCase, buckets, contents
 from harness import wait_until
 from test_applications import PYTHON
+from test_http import ask
 from test_job_queues import ROOT
 from test_self_repair import is_level
 
@@ -106,6 +108,13 @@ class Items(FeedCase):
         self.wait_until_too_old(node, first["cursor"], "left the log")
         self.assertEqual(get(f"cursor={first['cursor']}"), 410)
 
+    def test_http_keeps_to_the_dbs_and_keys_of_the_user(self):
+        node = self.feeding("plain", "carts", "one", size=1)["n1"]
+        self.write(node, 0, [("ACL", "SETUSER", "default", "-select", "+select|1", "resetkeys", "~app:*")])
+        paths = ("plain/changes", "carts/changes", "one/changes", "one/keys/app:1", "carts/changes?unfiltered=true",
+                 "carts/changes?unfiltered=true&match=app:*")
+        self.assertEqual([ask(node, "GET", "/buckets/" + x).status for x in paths], [200, 200, 403, 403, 403, 200])
+
     def test_the_example_keeps_an_index(self):
         node = self.feeding("one", size=1)["n1"]
         command = [PYTHON, ROOT / "examples/search_index.py", str(node.port), "0",
@@ -166,6 +175,20 @@ class Cursors(FeedCase):
         for x in consumers:
             x.drain(n3)
             self.assertEqual(x.strings(), contents(n1.port, x.db))
+
+    def test_the_feed_reaches_its_end_while_a_new_member_is_filled(self):
+        cluster = self.cluster(3, buckets=buckets("talks"), partitions=16, sync={"mb_per_s_max": 1})
+        n1 = cluster["n1"]
+        self.write(n1, 0, [("SET", i, os.urandom(20_000)) for i in range(1000)])
+        consumer = Consumer(0, n1.ask("KV.CHANGES", "$")[0])
+        cluster.newcomer("n4", n1).start()
+        wait_until(lambda: n1.ctl("plan", "join", "n4").returncode == 0, SOON, "the join can be planned")
+        self.crema(cluster, "ctl", "commit")
+        self.crema(cluster, "ctl", "pause")
+        self.write(n1, 0, [("SET", "meanwhile", 1)])
+        consumer.drain(n1)
+        self.assertIn(b"meanwhile", consumer.copy)
+        self.assertEqual((consumer.unread, n1.status()["counters"]["change_moving"]), ([], 1))
 
     def test_a_consumer_follows_through_a_failover(self):
         cluster = self.feeding("carts", "spread")
