@@ -3,11 +3,23 @@
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
 #include "gateway/http/body_text.hpp"
-#include "storage/files.hpp"
 
 #include <nlohmann/json.hpp>
 
+#include <cerrno>
+
+#include <fcntl.h>
+#include <sys/file.h>
+
 namespace crema::cli {
+
+result<storage::descriptor> lock_cursor_file(const std::string& path) {
+  storage::descriptor lock{::open((path + ".lock").c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0666)};
+  if (lock.valid() && ::flock(lock.get(), LOCK_EX | LOCK_NB) == 0)
+    return lock;
+  return fail(errno == EWOULDBLOCK ? path + " is used by another `crema dump --follow`: stop that one first"
+                                   : storage::system_error(path, "lock").error);
+}
 
 result<std::optional<followed_place>> read_cursor_file(const std::string& path) {
   auto file = storage::read_file(path);
@@ -21,6 +33,7 @@ result<std::optional<followed_place>> read_cursor_file(const std::string& path) 
   followed_place x{{},
                    gateway::http::get_bytes(tree, "match").value_or("*"),
                    gateway::http::get_bytes(tree, "output").value_or(""),
+                   config::text_in(tree, "format"),
                    config::number_in(tree, "output_bytes")};
   for (const auto& [bucket, cursor] : tree["cursors"].items())
     x.cursors[bucket] = cursor.is_string() ? cursor.get<std::string>() : "";
@@ -28,7 +41,7 @@ result<std::optional<followed_place>> read_cursor_file(const std::string& path) 
 }
 
 result<void> write_cursor_file(const std::string& path, const followed_place& x) {
-  nlohmann::ordered_json tree{{"cursors", x.cursors}, {"output_bytes", x.output_bytes}};
+  nlohmann::ordered_json tree{{"cursors", x.cursors}, {"format", x.format}, {"output_bytes", x.output_bytes}};
   gateway::http::put_bytes(tree, "match", x.match);
   gateway::http::put_bytes(tree, "output", x.output);
   auto written = storage::write_file_atomically(path, exact_json_text(tree) + "\n");

@@ -57,7 +57,8 @@ public:
 private:
   using clock = std::chrono::steady_clock;
   static constexpr std::chrono::milliseconds pause{40};
-  static constexpr uint64_t socket_bytes_max = uint64_t{16} << 20;
+  /// Linux lets the buffers of a connection grow to 4 MiB at the sender and 32 MiB at the receiver.
+  static constexpr uint64_t socket_bytes_max = uint64_t{64} << 20;
 
   /// A place that waits until the output has delivered it.
   struct pending_place {
@@ -68,18 +69,29 @@ private:
   };
 
   result<void> begin() {
+    if (!o_.cursor_file.empty()) {
+      CREMA_TRY(lock_, lock_cursor_file(o_.cursor_file));
+    }
     if (!nodes_.open())
       return fail(nodes_.why());
     CREMA_TRY(auto stored,
               o_.cursor_file.empty() ? result<std::optional<followed_place>>{} : read_cursor_file(o_.cursor_file));
     std::error_code error;
-    place_ = {{}, o_.match, o_.output.empty() ? "" : std::filesystem::absolute(o_.output, error).string()};
+    place_ = {{}, o_.match, o_.output.empty() ? "" : std::filesystem::absolute(o_.output, error).string(), o_.format};
     if (stored && stored->match != o_.match)
       return fail(fmt::format("{} is of a dump with --match {}", o_.cursor_file, shell_word(stored->match)));
     if (stored)
       place_.cursors = stored->cursors;
     CREMA_CHECK(choose_buckets());
-    if (stored && stored->output == place_.output && std::filesystem::is_regular_file(o_.output, error)) {
+    for (const auto& b : buckets_) // A user without the rights is refused before an old file is replaced.
+      CREMA_CHECK(read(b, "0", "0"));
+    auto continues_file =
+        stored && stored->output == place_.output && std::filesystem::is_regular_file(o_.output, error);
+    if (stored && !continues_file && !o_.output.empty() && !o_.quiet)
+      std::cerr << fmt::format("{} gets only the changes since the place in {}\n", o_.output, o_.cursor_file);
+    if (continues_file) {
+      if (stored->format != o_.format)
+        return fail(fmt::format("{} was written with --format {}", o_.output, stored->format));
       if (std::filesystem::file_size(o_.output, error) < stored->output_bytes)
         return fail(
             fmt::format("{} is shorter than {} says: move it away to go on in a new file", o_.output, o_.cursor_file));
@@ -110,27 +122,10 @@ private:
         return fail(fmt::format("bucket {} was followed so far, and is now not chosen or without its feed{}",
                                 followed.first, how_to_begin_again()));
       }
-    for (const auto& b : buckets_) {
-      CREMA_CHECK(require_rights(b));
+    for (const auto& b : buckets_)
       place_.cursors.try_emplace(b.name, "0");
-    }
     chosen_at_ = clock::now();
     return {};
-  }
-
-  /// The feed leaves out the keys that the user may not read. KV.RANGE checks the right to all keys with a prefix, and
-  /// does so before it refuses its other arguments.
-  result<void> require_rights(const bucket_facts& b) {
-    auto prefix = o_.match.substr(0, o_.match.find_first_of("*?[\\"));
-    auto told = nodes_.select(b.name) ? nodes_.ask({"KV.RANGE", prefix, "?"}) : std::nullopt;
-    if (!told)
-      return lost();
-    if (!told->text.starts_with("NOPERM"))
-      return {};
-    return fail(
-        fmt::format("bucket {}: the copy could lack keys: {} (allowed: a user with KV.RANGE who may read all keys "
-                    "that begin as --match does)",
-                    b.name, without_code(told->text)));
   }
 
   unexpected lost() const { return fail(interrupted() ? "interrupted" : nodes_.why()); }
@@ -166,7 +161,10 @@ private:
     }
     nodes_.learn(*status);
     CREMA_CHECK(choose_buckets());
-    return names() != before;
+    if (names() != before)
+      return true;
+    chosen_ms_ = complete_ms_;
+    return false;
   }
 
   /// A new bucket gets its place in the file before its first key is written. Otherwise a second listing would miss
@@ -203,7 +201,7 @@ private:
     for (auto progress_at = clock::now();;) {
       auto round = read_round();
       auto is_at_end = round && o_.until_caught_up && round->state == "end";
-      std::chrono::seconds choice_interval{round && round->state == "waiting" ? 1 : 10};
+      std::chrono::seconds choice_interval{owes_checkpoint_ || (round && round->state == "waiting") ? 1 : 10};
       // A failure may come from a dropped bucket, and the end must not miss a new one.
       if ((!round && !is_cluster_lost(round.error())) || is_at_end || clock::now() > chosen_at_ + choice_interval) {
         CREMA_TRY(auto has_changed, choose_again());
@@ -212,6 +210,8 @@ private:
       }
       if (!round)
         return unexpected{round.error()};
+      if (owes_checkpoint_ && chosen_ms_ == complete_ms_ && !round->repeats)
+        CREMA_CHECK(write_checkpoint());
       if (is_at_end)
         return {};
       if (round->state != "waiting" || !(o_.until_caught_up || round->repeats))
@@ -225,7 +225,8 @@ private:
       CREMA_CHECK(advance_stored_place(true));
       // A large key is read whole after each change, so busy ones get at most a tenth of the time.
       auto rest = std::clamp<clock::duration>(9 * std::exchange(time_of_large_keys_, {}), pause, rest_max);
-      for (auto end = clock::now() + (o_.until_caught_up ? pause : rest);
+      extra_rest_ = o_.until_caught_up || round->state == "more" ? clock::duration{} : rest - pause;
+      for (auto end = clock::now() + pause + extra_rest_;
            round->state != "more" && clock::now() < end && !interrupted();)
         std::this_thread::sleep_for(pause);
     }
@@ -266,7 +267,7 @@ private:
     complete_ms_ = complete_ms;
     if (out_.bytes() != bytes_before)
       CREMA_CHECK(write_checkpoint());
-    show_lag(lag_ms, round);
+    show_lag(lag_ms + static_cast<uint64_t>(extra_rest_ / std::chrono::milliseconds{1}), round);
     return round;
   }
 
@@ -356,8 +357,10 @@ private:
     return out_.error().empty();
   }
 
+  /// A bucket may have appeared since they were chosen, so a checkpoint for all of them claims no later time.
   result<void> write_checkpoint() {
-    text_.write({{}, {}, {}, {}, record::kind::checkpoint, complete_ms_});
+    owes_checkpoint_ = o_.bucket.empty() && chosen_ms_ < complete_ms_;
+    text_.write({{}, {}, {}, {}, record::kind::checkpoint, owes_checkpoint_ ? chosen_ms_ : complete_ms_});
     if (!out_.end_page())
       return fail(out_.error());
     note_output_size();
@@ -456,6 +459,7 @@ private:
   }
 
   const dump_options& o_;
+  storage::descriptor lock_;
   pipeline nodes_;
   dump_output out_;
   text_output text_;
@@ -463,8 +467,10 @@ private:
   followed_place place_, stored_; // After the last whole page, and in the cursor file.
   std::optional<pending_place> pending_;
   uint64_t delivered_changes_ = 0, changes_ = 0, complete_ms_ = 0, begun_ms_ = 0;
+  uint64_t chosen_ms_ = 0; // `complete_ms_` before the buckets were last found unchanged.
+  bool owes_checkpoint_ = false;
   clock::time_point chosen_at_, stored_at_, shown_at_;
-  clock::duration time_of_large_keys_{};
+  clock::duration time_of_large_keys_{}, extra_rest_{};
   std::set<std::string> dropped_, unread_; // The buckets and members that have had their warning.
   bool shows_in_place_ = false, has_dropped_siblings_ = false;
 };

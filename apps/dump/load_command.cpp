@@ -96,6 +96,8 @@ public:
     expired_ += collections_.expired();
     if (expired_ > 0 && !o_.quiet)
       std::cerr << fmt::format("{} keys have expired since the dump, and were left out\n", expired_);
+    if (reader_.bytes_read() == 0 && !o_.quiet)
+      std::cerr << "warning: the input is empty, so the dump had no keys or has failed\n";
     if (reader_.lacks_end()) // No failure, because people split and filter dumps on purpose.
       std::cerr << "warning: the dump lacks its end, so it was cut short or filtered, and keys may be missing\n";
     return tell_failures();

@@ -192,6 +192,7 @@ class Marks(DumpCase):
     def test_load_notices_a_dump_that_was_cut_between_two_keys(self):
         cluster = self.cluster(1)
         file = cluster.directory / "dump"
+        self.assertIn("warning: the input is empty", self.crema(cluster, "load", "-", given=b"")[1])
         for count in range(3):
             for form, key_begins in ("json", b'{"bucket"'), ("resp", b"*3\r\n"):
                 self.crema(cluster, "dump", "--format", form, "--output", file)

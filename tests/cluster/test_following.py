@@ -381,6 +381,32 @@ class Dumps(FollowCase):
         words = ("dump", "--follow", "--until-caught-up")
         self.assertIn("the copy could lack keys", self.crema(cluster, *words, code=1)[1])
         self.assertIn("caught up after 1 change", self.crema(cluster, *words, "--match", "app:*")[1])
+        dump, target = self.piped(cluster, ["cat"], "--match", "app:*")
+        wait_until(lambda: "app:1" in target.stdout.readline(), SOON, "the dump follows")
+        self.write(cluster["n1"], 0, [("ACL", "SETUSER", "default", "resetkeys", "~app:1")])
+        self.assertEqual(dump.wait(SOON), 1)
+        self.assertIn("the copy could lack keys", dump.stderr.read())
+
+    def test_no_checkpoint_passes_a_write_to_a_new_bucket(self):
+        cluster = self.feeding("one", size=1)
+        node = cluster["n1"]
+        _, target = self.piped(cluster, ["cat"])
+        self.assertIn("complete_until", target.stdout.readline())
+        self.assertIn("used by another", self.crema(cluster, "dump", "--follow", "--cursor-file", "place", code=1)[1])
+        self.crema(cluster, "ctl", "bucket", "create", "later", "db=5", "keep_changes_s=600")
+        self.write(node, 5, [("SET", "new", 1)])
+        written_ms = node.ask("KV.CHANGES", "$")[4]
+        with self.load([node], 0, lambda dice: [("SET", "k", dice.random())]):
+            while (line := json.loads(target.stdout.readline())).get("key") != "new":
+                self.assertLessEqual(line.get("complete_until", 0), written_ms)
+
+    def test_a_resumed_file_keeps_its_format(self):
+        cluster = self.feeding("one", size=1)
+        words = ("dump", "--follow", "--until-caught-up", "--cursor-file", "place", "--output", "keys")
+        self.crema(cluster, *words)
+        self.assertIn("was written with --format json", self.crema(cluster, *words, "--format", "resp", code=1)[1])
+        (cluster.directory / "keys").unlink()
+        self.assertIn("gets only the changes since", self.crema(cluster, *words, "--format", "resp")[1])
 
     def test_it_outlasts_a_dropped_bucket_and_a_full_cache_and_keeps_the_sibling_that_lasts(self):
         source, standby = (self.feeding("carts", "one", size=1) for _ in range(2))
