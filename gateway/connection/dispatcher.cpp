@@ -136,16 +136,17 @@ bool dispatcher::keeps_order_in_line(const command& spec, const argument_views& 
 }
 
 /// Redis refuses nearly every command while a script is busy. A strong bucket refuses the commands that would
-/// wait for the script, and PING, by which clients ask for that state. A sharded bucket leaves a script with keys to
-/// its primary.
+/// wait for the script, and PING, by which clients ask for that state. A sharded bucket leaves single writes, and all
+/// that concerns a script with keys, to the primaries.
 /// @returns the text after the code BUSY; empty if the command may run.
 std::string_view dispatcher::busy_text_for(const command& spec) const {
   if (spec.has(flag::allow_busy))
     return {};
   auto is_probe = spec.name == "ping" && !asked_as_sentinel_ && client_.subscriptions() == 0;
-  if (!client_.multi.open && !spec.has(flag::write | flag::runs_script) && !is_probe)
+  auto is_sharded = client_.bucket().is_sharded();
+  if (!client_.multi.open && !is_probe && (is_sharded || !spec.has(flag::write | flag::runs_script)))
     return {};
-  return client_.env.busy.busy_text(client_.bucket().id, client_.stats.now_us, client_.bucket().is_sharded());
+  return client_.env.busy.busy_text(client_.bucket().id, client_.stats.now_us, is_sharded);
 }
 
 /// A client that connected while the node was drained is not served. One that connected earlier is, and is disconnected

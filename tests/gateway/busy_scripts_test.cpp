@@ -53,15 +53,16 @@ TEST(BusyScripts, RefuseWritesScriptsAndPingOfTheirBucket) {
   EXPECT_EQ(d.port.open.size(), 1U);
 }
 
-TEST(BusyScripts, HoldUpAShardedBucketOnlyIfTheyDeclareNoKeys) {
+TEST(BusyScripts, FailThePingOfAShardedBucketOnlyIfTheyDeclareNoKeys) {
   dialogue d{options_of(0, false)};
   auto keyless = start_script(d.env);
   EXPECT_EQ(d.call({"PING"}), busy(false));
   end_script(d.env, keyless);
   start_script(d.env, false, "1");
   EXPECT_EQ(d.call({"PING"}), pong);
+  start_script(d.env);
   d.send({"SET", "k", "v"});
-  EXPECT_EQ(d.port.open.size(), 1U);
+  EXPECT_EQ(d.port.open.size(), 1U) << "its primary decides";
 }
 
 TEST(BusyScripts, DoNotFailThePingOfASentinelClient) {

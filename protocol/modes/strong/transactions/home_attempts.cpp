@@ -208,6 +208,7 @@ bool home_attempts::run(request_state& state, const turn& x) {
     return true;
   auto wait = [&] { return suspend(*records, x.budget); };
   auto draft = draft_of(state, x, {*records, state.pace, driver_.contended(), wait, {}, state.collects_uses});
+  state.pace.end_run();
   if (x.budget.duration() > long_run)
     state.pace.on_long_run();
   if (!draft)

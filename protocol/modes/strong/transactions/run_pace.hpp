@@ -19,15 +19,19 @@ class run_pace {
 public:
   /// @param commands of the whole group.
   void begin_run(size_t commands) {
-    constexpr size_t waits_min = 16, reads_per_wait = 8;
+    further_commands_ = std::max<size_t>(commands, 1) - 1;
+    key_waits_left_ = key_waits_;
+    reads_ = guesses_ = idle_steps_ = 0;
+  }
+  /// Not called for a run that is given up to be repeated in slices, because the repetition reads no more than it.
+  void end_run() {
+    constexpr size_t reads_per_wait = 8;
     auto has_doubled = reads_ >= 2 * reads_before_;
     slow_runs_ += has_doubled ? 0 : 1;
-    key_waits_left_ = has_doubled && guesses_ > waits_min ? 0 : waits_min + reads_ / reads_per_wait;
+    key_waits_ = has_doubled && guesses_ > waits_min ? 0 : waits_min + reads_ / reads_per_wait;
     if (guesses_values() && ++runs_with_values_ > 2 && !has_doubled) // The first two runs do not show the effect yet.
       guessed_ = guess::absence_for_good;
     reads_before_ = reads_;
-    further_commands_ = std::max<size_t>(commands, 1) - 1;
-    reads_ = guesses_ = idle_steps_ = 0;
   }
   /// A run that took long is not repeated as often.
   void on_long_run() { slow_runs_ += slow_runs_allowed() / 2; }
@@ -59,13 +63,14 @@ public:
 private:
   enum class guess { absence, values, absence_for_good };
 
+  static constexpr size_t waits_min = 16;
   static constexpr tunable<size_t> slow_runs_max{12, 0, 2}, guesses_min{64, 1, 3};
 
   /// Pipelines and groups cannot be suspended. They are split instead, which costs more than some further runs.
   size_t slow_runs_allowed() const { return slow_runs_max() * (further_commands_ > 0 ? 3 : 1); }
 
   guess guessed_ = guess::absence;
-  size_t runs_with_values_ = 0, slow_runs_ = 0, reads_before_ = 0, further_commands_ = 0;
+  size_t runs_with_values_ = 0, slow_runs_ = 0, reads_before_ = 0, further_commands_ = 0, key_waits_ = waits_min;
   size_t reads_ = 0, guesses_ = 0, idle_steps_ = 0, key_waits_left_ = 0; // Of the present run.
 };
 

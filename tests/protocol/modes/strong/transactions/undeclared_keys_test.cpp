@@ -121,6 +121,21 @@ TEST_F(UndeclaredKeys, AGroupWithADeclaredHotKeyIsToldThatOne) {
   EXPECT_EQ(hints.at(6), hash_of_key(b));
 }
 
+TEST(RunPace, ARunThatIsRepeatedInSlicesDoesNotEndTheGuessingOfValues) {
+  run_pace pace;
+  pace.on_failed_guess();
+  for (size_t reads = 1; reads < 10'000; reads *= 8) {
+    for (int tries = 0; tries < 2; ++tries) {
+      pace.begin_run(1);
+      pace.on_read(reads);
+    }
+    pace.end_run();
+  }
+  EXPECT_TRUE(pace.guesses_values());
+  pace.end_run();
+  EXPECT_FALSE(pace.guesses_values()) << "this run has not doubled the reads";
+}
+
 TEST(ContendedScripts, AScriptIsForgottenWhenItsAnswersLackTheReport) {
   contended_scripts scripts;
   auto script = writing_script_of(count_hit(a));
