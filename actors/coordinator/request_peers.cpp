@@ -38,11 +38,18 @@ request_peers::change request_peers::on_node(node_id node, bool usable, std::str
   x.drained = x.drained && usable; // Its next process is another one.
   x.why = std::move(why);
   x.loss = loss;
+  if (!usable && was)
+    x.lost_at = env_->own_time();
   if (usable && !was)
     x.spare_deltas = {};
   if (usable && awaited_.arrived(node))
     return change::arrived;
   return !usable && was ? change::lost : change::none;
+}
+
+bool request_peers::is_down_for(node_id node, std::chrono::milliseconds span) const {
+  const auto& x = (*this)[node];
+  return !x.usable && !awaited_.include(node) && env_->own_time() >= x.lost_at.value_or(started_at_) + span;
 }
 
 void request_peers::on_epoch(node_id node, uint64_t epoch) {

@@ -32,6 +32,7 @@ public:
     bool usable = false; ///< Linked, and believed up.
     std::string why = "not linked yet";
     link_loss loss = link_loss::other;
+    std::optional<lease_instant> lost_at;      ///< When it was usable last, by node_env::own_time().
     uint16_t version = message_version_newest; ///< Of messages, when it was linked last.
     size_t bytes = 0;                          ///< That it owes answers to.
     size_t requests = 0;
@@ -71,6 +72,8 @@ public:
     return to_index(node) < peers_.size() ? peers_[to_index(node)] : unknown;
   }
   bool reachable(node_id node) const;
+  /// True if the node has not been usable for so long, of which this actor has seen all.
+  bool is_down_for(node_id node, std::chrono::milliseconds span) const;
   std::vector<bool> reachable(const std::vector<node_id>& nodes) const;
   const protocol::awaited_members& awaited() const { return awaited_; }
   /// True if the node can be asked as a fallback. @param stays_in_zone the quorum is local.
@@ -114,6 +117,7 @@ private:
   peer& at(node_id node);
 
   env_ptr env_;
+  lease_instant started_at_ = env_->own_time();
   protocol::ring_ptr ring_;
   std::vector<peer> peers_; // By node index.
   size_t turn_ = 0;         // Before the first one owners stand as in the ring.

@@ -73,3 +73,7 @@ class Pipelines(ClusterCase):
         replies = client.pipeline([("INCR", key) for key in (*healthy, *healthy, "a", *healthy)])
         self.assert_error(replies.pop(2 * len(healthy)), "NOQUORUM", "nothing was done")
         self.assertEqual(replies, [count for count in (1, 2, 3) for _ in healthy])
+        wait_until(lambda: "down for long" in client.call("INCR", "a"), SOON, "a write to that partition no longer waits")
+        replies = client.pipeline([("INCR", key) for key in ("a", healthy[0])] * 20)
+        self.assertEqual(replies[1::2], list(range(4, 24)))
+        self.assertTrue(all("nothing was done" in x for x in replies[::2]), replies)

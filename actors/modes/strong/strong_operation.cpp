@@ -2,6 +2,7 @@
 
 #include "base/bytes.hpp"
 #include "base/error_words.hpp"
+#include "protocol/modes/strong/lasting_outage.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/waiting_requests.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
@@ -185,6 +186,27 @@ bool strong_operation::would_wait_in_vain() const {
   return holds_up_stop || !env.shared->condition.get().slow.avoided_by.empty();
 }
 
+bool strong_operation::needs_partition_in_lasting_outage() const {
+  const auto& ring = context_.peers.ring();
+  auto may_return = [this](node_id x) { return !context_.peers.is_down_for(x, primary_timeout(context_.env->config)); };
+  if (may_have_run() || inquires_ || pushes_back(request) ||
+      all_of(ring.members, [&](const auto& m) { return may_return(m.id); }))
+    return false;
+  auto needed = request.crosses ? declared_partitions(request, bucket->partition_count(ring.partitions()))
+                                : std::vector<uint32_t>{};
+  needed.push_back(partition);
+  return any_of(needed, [&](uint32_t x) {
+    return protocol::strong::is_in_lasting_outage(ring, {bucket->id, static_cast<partition_id>(x)}, !request.read_only,
+                                                  may_return);
+  });
+}
+
+void strong_operation::wait_or_give_up() {
+  if (needs_partition_in_lasting_outage())
+    return give_up(fmt::format("{}; {}", cause_of_delay(), protocol::strong::lasting_outage_words));
+  try_again_later();
+}
+
 void strong_operation::ask_primary() {
   if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
     return on_deadline();
@@ -204,7 +226,7 @@ void strong_operation::ask_primary() {
   epoch_ = context_.peers.ring().epoch;
   set_nodes(known != nullptr ? std::vector<node_id>{known->primary} : std::vector<node_id>{});
   if (known == nullptr || !context_.peers.reachable(known->primary) || would_be_left_open(*known))
-    return would_wait_in_vain() ? give_up(cause_of_delay()) : try_again_later();
+    return would_wait_in_vain() ? give_up(cause_of_delay()) : wait_or_give_up();
   waits_ = false;
   if (!inquires_) // A permit counts from the earliest question that the answer may belong to.
     asked_at_ = context_.env->own_time();
@@ -352,7 +374,7 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
     return;
   else if (answer.status != errc::late && !(answer.status == errc::busy && may_have_run_))
     return context_.refuse(*this, answer.status, std::move(refusal_));
-  try_again_later();
+  wait_or_give_up();
 }
 
 void strong_operation::finish(std::string encoded, uint64_t hot_key) {

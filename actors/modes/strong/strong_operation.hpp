@@ -67,6 +67,9 @@ private:
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }
   bool would_wait_in_vain() const;
+  bool needs_partition_in_lasting_outage() const;
+  /// For a request that has been refused or cannot be sent.
+  void wait_or_give_up();
   bool would_be_left_open(const protocol::strong::partition_roles& known) const;
   bool may_yet_be_refused() const;
   bool has_silenced_primary(const protocol::strong::partition_roles& known) const;
