@@ -79,6 +79,7 @@ heartbeat own_heartbeat(gossiper_self self) {
   h.stored = st.usage.stored;
   auto disk = st.env->shared->disks.own_state(); // Peers admit large writes by its room.
   h.disk_free = disk.reserve != 0 ? std::max<uint64_t>(disk.room, 1) : st.usage.disk_free;
+  h.disk_reserve = disk.reserve;
   h.disk_level = static_cast<uint8_t>(st.env->shared->disks.own());
   h.drained = st.drained;
   h.unfit = st.env->shared->condition.fault().why;
@@ -182,11 +183,13 @@ void warn_of_wrong_clock(gossiper_self self) {
 bool note_disk_level(gossiper_state& st) {
   auto disk = st.env->shared->disks.own_state();
   auto before = std::exchange(st.disk, disk.level);
-  if (before != disk.level)
-    st.env->log->log(disk.level > before ? spdlog::level::warn : spdlog::level::info,
-                     "the disk {} ({} MiB of room, and a reserve of {} MiB)", in_words(disk.level), disk.room >> 20,
-                     disk.reserve >> 20);
-  return before != disk.level;
+  if (before == disk.level)
+    return false;
+  if (disk.level > before)
+    st.env->log->warn("the disk {} ({} MiB of room, and a reserve of {} MiB)", in_words(disk.level), disk.room >> 20,
+                      disk.reserve >> 20);
+  st.env->record({protocol::event_kind::node, fmt::format("the disk of {} {}", st.env->name, in_words(disk.level))});
+  return true;
 }
 
 void set_members(gossiper_self self, const protocol::ring& ring) {
@@ -218,7 +221,7 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
                peer_progress{h.from,
                              h.epoch,
                              {h.epoch_taken, h.to_get, h.got, h.former},
-                             {h.stored, h.disk_free},
+                             {h.stored, h.disk_free, h.disk_reserve},
                              st.relays->reached_by(h.from),
                              h.version >= heartbeat::first_with_id_ranges ? h.reaches : std::vector<node_id>{},
                              protocol::fitness_of(!h.unfit.empty(), h.drained, !keeps_pace),

@@ -29,7 +29,7 @@ protocol::member_doubts doubts_of(const ring_manager_state& st) {
   return doubts;
 }
 
-/// Heartbeats do not carry a peer's reserve, so it is taken to equal this node's.
+/// An older peer does not tell its reserve, which is then taken to equal this node's.
 std::map<node_id, uint64_t> room_of_members(const ring_manager_state& st) {
   const auto& disks = st.env->shared->disks;
   std::map<node_id, uint64_t> room;
@@ -37,7 +37,8 @@ std::map<node_id, uint64_t> room_of_members(const ring_manager_state& st) {
     if (disks.level_of(m.id) != protocol::disk_level::ample)
       room[m.id] = 0;
     else if (auto used = value_or(st.measured.usage, m.id, {}); used.disk_free != 0)
-      room[m.id] = protocol::bytes_until_low(used.disk_free, disks.own_state().reserve, used.stored);
+      room[m.id] = protocol::bytes_until_low(used.disk_free,
+                                             used.reserve != 0 ? used.reserve : disks.own_state().reserve, used.stored);
   return room;
 }
 

@@ -19,6 +19,7 @@ namespace crema::protocol {
 struct node_usage {
   uint64_t stored = 0;    ///< Bytes of all that it has.
   uint64_t disk_free = 0; ///< Bytes.
+  uint64_t reserve = 0;   ///< Bytes.
 };
 
 /// Adds the vnodes that nobody has measured, such as those on older releases. The bytes that an owner stores beyond its

@@ -367,7 +367,10 @@ TEST_F(Messages, HeartbeatsCarryThePaceOnlyToNodesThatKnowIt) {
   };
   EXPECT_EQ(fields(round_trip(system_, h)), fields(h));
   EXPECT_TRUE(round_trip(system_, h).pace.sees_lag);
+  h.disk_reserve = 8;
+  EXPECT_EQ(round_trip(system_, h).disk_reserve, 8U);
   h.version = first_with_lag_notes - 1;
+  EXPECT_EQ(round_trip(system_, h).disk_reserve, 0U);
   EXPECT_FALSE(round_trip(system_, h).pace.sees_lag);
   h.version = first_with_slow_nodes - 1;
   EXPECT_EQ(fields(round_trip(system_, h)), fields(heartbeat{}));
