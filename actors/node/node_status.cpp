@@ -357,7 +357,10 @@ struct gathering {
     size_t index = 0;
     for (const auto& b : protocol::listed_buckets(*ring)) {
       auto copies = protocol::count_copies(*ring, b, facts, incomplete);
-      status["buckets"][index++].update({{"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
+      auto& entry = status["buckets"][index++];
+      entry.update({{"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
+      if (auto zones = protocol::zones_without_quorum(*ring, b, facts, incomplete); !zones.empty())
+        entry["zones_without_quorum"] = zones;
     }
     if (sums["agreement_blocked"] > 0)
       status["blocked"] = cure_of_new_directories;

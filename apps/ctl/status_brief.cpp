@@ -84,8 +84,8 @@ json with_sizes_in_words(json bucket) {
     bucket["primary"] = fmt::format("{} nodes", nodes);
   if (bucket.contains("copies_live"))
     bucket["live_copies"] = text_in(bucket, "copies_live") + "/" + text_in(bucket, "copies_wanted");
-  for (const char* name :
-       {"exact", "copies_live", "copies_wanted", "maxmemory_shared", "requests_per_second", "primaries"})
+  for (const char* name : {"exact", "copies_live", "copies_wanted", "maxmemory_shared", "requests_per_second",
+                           "primaries", "zones_without_quorum"})
     bucket.erase(name);
   return bucket;
 }

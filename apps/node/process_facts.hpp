@@ -45,7 +45,19 @@ public:
             static_cast<uint64_t>(env_->shared->leases.sync_times_of(env_->self).recent / std::chrono::milliseconds{1}),
             static_cast<uint64_t>(median / std::chrono::microseconds{1})};
   }
-  void shut_down() override { ::kill(::getpid(), SIGTERM); }
+  std::set<std::string> slow_peers() const override {
+    std::set<std::string> names;
+    for (const auto& [node, cause] : env_->shared->condition.get().slow.members)
+      if (node != env_->self)
+        names.insert(env_->name_of(node));
+    return names;
+  }
+  void shut_down() override {
+    has_shut_down_ = true;
+    ::kill(::getpid(), SIGTERM);
+  }
+  /// True if the process has sent itself the signal to stop.
+  bool has_shut_down() const { return has_shut_down_; }
   std::shared_ptr<void> hold_for_pops() override { return env_->shared->awaited.locked()->hold(); }
 
   std::set<std::string> members_up() const override { return up_.get(); }
@@ -88,6 +100,7 @@ private:
   std::shared_ptr<tls::credentials> own_tls_;
   shared_value<std::set<std::string>> up_;
   std::atomic<uint16_t> oldest_version_{message_version_newest};
+  std::atomic<bool> has_shut_down_{false};
   storage::keyspace_counter keys_;
 };
 

@@ -264,7 +264,8 @@ int running_node::run() {
   auto signal = self_.hooks == nullptr ? serve() : serve_with_hooks();
   stopping_ = true;
   if (signal) {
-    env_->record({protocol::event_kind::node, *signal == SIGTERM ? "SIGTERM: stopping" : "SIGINT: stopping"});
+    const auto* cause = facts_->has_shut_down() ? "" : *signal == SIGTERM ? "SIGTERM: " : "SIGINT: ";
+    env_->record({protocol::event_kind::node, std::string{cause} + "stopping"});
   } else {
     self_.log->critical("{}", signal.error().text);
   }

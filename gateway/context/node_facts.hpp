@@ -35,6 +35,8 @@ public:
   };
   virtual readings take_readings() { return {}; }
   /// Begins an orderly stop of the node.
+  /// The names of the peers that this node takes for slow.
+  virtual std::set<std::string> slow_peers() const { return {}; }
   virtual void shut_down() {}
   /// While the result is held, the node is not removed, and peers that stop with it stay.
   virtual std::shared_ptr<void> hold_for_pops() { return nullptr; }

@@ -1,6 +1,8 @@
 #include "gateway/context/node_status.hpp"
 
+#include "base/containers.hpp"
 #include "config/json_text.hpp"
+#include "config/loose_json.hpp"
 #include "config/tls/credentials.hpp"
 #include "gateway/context/environment.hpp"
 #include "gateway/context/event_log.hpp"
@@ -9,6 +11,20 @@
 #include <utility>
 
 namespace crema::gateway {
+
+std::string own_troubles(const resp::environment& env) {
+  constexpr int64_t hour_s = 3600;
+  auto troubles = nlohmann::json::object();
+  if (env.counters.connected >= env.max_clients)
+    troubles["at_maxclients"] = true;
+  // Whole hours, because peers are sent each new text.
+  if (auto end = env.facts().certificate_ends(), left_s = end - static_cast<int64_t>(env.now_ms() / 1000);
+      end != 0 && left_s < tls::renew_before_s)
+    troubles["certificate_left_ms"] = std::max<int64_t>(left_s < hour_s ? left_s : left_s / hour_s * hour_s, 0) * 1000;
+  if (auto names = env.facts().slow_peers(); !names.empty())
+    troubles["slow_peers"] = names;
+  return json_text(troubles);
+}
 
 std::function<std::string(std::string)> status_completer(resp::environment& env) {
   nlohmann::json own{{"recent_failures", env.vitals.recent_failures(env)}};
@@ -19,17 +35,20 @@ std::function<std::string(std::string)> status_completer(resp::environment& env)
   for (const auto& b : env.view().buckets)
     if (!env.busy.empty() && !env.busy.busy_text(b.id, now_us).empty())
       own["busy_scripts"].push_back(b.name);
-  if (env.counters.connected >= env.max_clients)
-    own["at_maxclients"] = true;
-  if (auto end = env.facts().certificate_ends(), left_s = end - static_cast<int64_t>(env.now_ms() / 1000);
-      end != 0 && left_s < tls::renew_before_s)
-    own["certificate_left_ms"] = static_cast<uint64_t>(std::max<int64_t>(left_s, 0)) * 1000;
-  return [events = env.opts().events, own = std::move(own)](std::string status) {
+  std::map<std::string, std::string> troubles;
+  for (const auto& node : env.view().nodes)
+    troubles[node.name] =
+        node.id == env.opts().self ? own_troubles(env) : env.vitals.board.details_of(node.id).troubles;
+  return [events = env.opts().events, own = std::move(own), troubles = std::move(troubles)](std::string status) {
     status = events->with_backup(std::move(status));
     auto tree = parse_json(status);
     if (!tree.is_object() || !tree.contains("members"))
       return status;
     tree.update(own);
+    for (auto& m : tree["members"])
+      if (auto told = parse_json(value_or(troubles, config::text_in(m, "name"), {}));
+          told.is_object() && config::text_in(m, "state") == "up")
+        m.update(told);
     tree["verdict"] = verdict_of(tree);
     return json_text(tree);
   };

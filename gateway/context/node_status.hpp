@@ -9,8 +9,11 @@ namespace resp {
 class environment;
 }
 
+/// What only this node can see of its troubles, as a JSON object for its row in the status of every member.
+std::string own_troubles(const resp::environment& env);
+
 /// @returns a function for any thread that adds what only the gateway knows to the JSON of the node's status: the last
-/// backup, the recent failures, what holds up clients, the end of the certificate, and the verdict. An empty text
+/// backup, the recent failures, what holds up clients, the members' own troubles, and the verdict. An empty text
 /// stays empty.
 std::function<std::string(std::string)> status_completer(resp::environment& env);
 

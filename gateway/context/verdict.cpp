@@ -48,6 +48,7 @@ public:
     add_slow_members();
     for (const auto& m : members_)
       add_member(m);
+    add_slow_links();
     add_incidents();
     add_limits();
     add_buckets();
@@ -171,6 +172,32 @@ private:
       add(level::warning, "the link to " + name + " is broken", why);
     if (field_in(m, "drained") == true)
       add(level::warning, name + " is drained", "it serves no clients until `crema ctl undrain " + name + "`");
+    if (field_in(m, "at_maxclients") == true)
+      add(level::failing, name + " has reached maxclients", "it refuses further clients");
+    if (auto left = age_in(m, "certificate_left_ms"))
+      add(level::warning,
+          fmt::format("the certificate of {} {}", name,
+                      *left == 0 ? "has expired" : "expires in " + format_duration(*left)),
+          "issue new ones with `crema tls add NODE --force`");
+  }
+
+  /// Links between two other members, which are both well as this node sees them.
+  void add_slow_links() {
+    auto is_well = [this](const std::string& name) {
+      return name != text_in(status_, "node") && any_of(members_, [&name](const json& m) {
+               return text_in(m, "name") == name && text_in(m, "state") == "up" && !m.contains("slow");
+             });
+    };
+    std::set<std::string> links;
+    for (const auto& m : members_)
+      for (const auto& peer : texts_in(m, "slow_peers"))
+        if (auto name = text_in(m, "name"); is_well(name) && is_well(peer))
+          links.insert(std::min(name, peer) + " and " + std::max(name, peer));
+    if (!links.empty())
+      add(level::warning,
+          fmt::format("the link between {} is slow{}", *links.begin(),
+                      links.size() > 1 ? fmt::format(", and {} more", links.size() - 1) : ""),
+          "the status of either node has the cause");
   }
 
   void add_incidents() {
@@ -216,17 +243,10 @@ private:
       add(level::failing, "a script runs for too long",
           "writes to " + buckets_in_words(busy, SIZE_MAX) +
               " can get BUSY until it ends, or until SCRIPT KILL or FUNCTION KILL");
-    if (field_in(status_, "at_maxclients") == true)
-      add(level::failing, text_in(status_, "node") + " has reached maxclients", "it refuses further clients");
     if (status_.contains("clients_paused"))
       add(level::warning, "clients are paused",
           fmt::format("CLIENT PAUSE holds {} for another {}; CLIENT UNPAUSE ends it",
                       text_in(status_, "clients_paused"), format_duration(number_in(status_, "clients_paused_ms"))));
-    if (auto left = age_in(status_, "certificate_left_ms"))
-      add(level::warning,
-          fmt::format("the certificate of {} {}", text_in(status_, "node"),
-                      *left == 0 ? "has expired" : "expires in " + format_duration(*left)),
-          "issue new ones with `crema tls add NODE --force`");
     constexpr uint64_t lag_max_ms = 30'000;
     auto zones = list_in(status_, "zones");
     for (const auto& x : zones)
@@ -266,14 +286,8 @@ private:
     return joined(parts, "; ");
   }
 
-  /// True if the bucket needs a majority of its owners in the coordinator's zone, and that zone may lack one.
-  bool lacks_local_quorum(const json& b, const std::string& zone) const {
-    uint64_t down = count_if(members_, [&zone](const json& m) {
-      return text_in(m, "zone") == zone && text_in(m, "state") != "up" && !m.contains("vacated");
-    });
-    auto per_zone = number_in(b, "n_per_zone");
-    return text_in(b, "quorum") == "strict" && (text_in(b, "r") == "local" || text_in(b, "w") == "local") &&
-           per_zone > 0 && 2 * down >= per_zone;
+  static bool lacks_quorum_in(const json& bucket, const std::string& zone) {
+    return contains(texts_in(bucket, "zones_without_quorum"), zone);
   }
 
   std::string own_zone() const {
@@ -292,23 +306,12 @@ private:
     for (const auto& zone : zones) {
       name_list names;
       for (const auto& b : list_in(status_, "buckets"))
-        if (lacks_local_quorum(b, zone))
+        if (lacks_quorum_in(b, zone) && !lacks_quorum_in(b, own_zone()))
           names.push_back(text_in(b, "name"));
       if (!names.empty())
         add(level::failing, zone + " lacks a local quorum",
             "requests to its nodes fail in " + buckets_in_words(names, SIZE_MAX));
     }
-  }
-
-  /// True if the worst partition of a leaderless bucket misses a quorum. A fallback has none of the older keys, so even
-  /// a sloppy quorum needs one owner.
-  bool lacks_owners(const json& b) const {
-    uint64_t up = count_if(members_, [](const json& m) { return text_in(m, "state") == "up"; });
-    auto quorum = std::min<uint64_t>(std::max(number_in(b, "r"), number_in(b, "w")), members_.size());
-    auto is_strict = text_in(b, "quorum") == "strict";
-    auto owners = std::max({uint64_t{1}, number_in(b, "pr"), number_in(b, "pw"), is_strict ? quorum : 0});
-    return up < quorum || (b.contains("copies_live") && number_in(b, "copies_live") < owners) ||
-           lacks_local_quorum(b, own_zone());
   }
 
   /// Buckets in the same trouble share a line.
@@ -325,7 +328,7 @@ private:
       }
       auto lacks_quorum = row != nullptr && !(text_in(*row, "without_quorum") + text_in(*row, "read_only")).empty();
       auto trouble = row != nullptr ? trouble_of(*row) : "";
-      auto is_unserved = b.contains("unserved") || (row == nullptr && lacks_members_ && lacks_owners(b));
+      auto is_unserved = b.contains("unserved") || lacks_quorum_in(b, own_zone());
       if (is_unserved && !lacks_quorum)
         trouble = fmt::format("too few owners can be used, so requests fail for some or all keys{}{}",
                               trouble.empty() ? "" : "; ", trouble);

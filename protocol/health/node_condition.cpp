@@ -227,6 +227,28 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
   return worst;
 }
 
+std::set<std::string> zones_without_quorum(const ring& ring, const bucket& bucket, const node_facts& facts,
+                                           const std::map<vnode_id, std::set<node_id>>& incomplete) {
+  auto able = fit_members(facts);
+  if (bucket.has_primaries() || able.size() == ring.members.size())
+    return {};
+  std::map<std::string, node_id> coordinators; // One for each zone.
+  for (const auto& m : ring.members)
+    if (facts.up.contains(m.id))
+      coordinators.emplace(m.zone, m.id);
+  std::erase_if(able, is_one_of(facts.exhausted));
+  std::set<std::string> zones;
+  for (auto partition : partitions_in_use(ring, bucket)) {
+    auto counted = able;
+    if (auto lacking = incomplete.find({bucket.id, partition}); lacking != incomplete.end())
+      std::erase_if(counted, is_one_of(lacking->second));
+    for (const auto& [zone, node] : coordinators)
+      if (!zones.contains(zone) && !serves_partition(ring, bucket, partition, counted, node))
+        zones.insert(zone);
+  }
+  return zones;
+}
+
 node_condition assess(const ring& ring, const node_facts& facts) {
   node_condition x;
   x.starting = facts.starting;

@@ -71,6 +71,10 @@ struct copy_counts {
 copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts,
                          const std::map<vnode_id, std::set<node_id>>& incomplete = {});
 
+/// The zones of the members that are up, and whose requests miss a quorum in some partition of a leaderless bucket.
+std::set<std::string> zones_without_quorum(const ring& ring, const bucket& bucket, const node_facts& facts,
+                                           const std::map<vnode_id, std::set<node_id>>& incomplete = {});
+
 constexpr const char* cure_of_slow_node = "this node to be quick again; the other members go on without it";
 
 /// The remedy for these damaged members, worded to follow "waits for".

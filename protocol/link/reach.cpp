@@ -31,22 +31,28 @@ size_t count_served(const ring& ring, const std::vector<vnode_id>& vnodes, const
   return static_cast<size_t>(count_if(vnodes, [&](vnode_id x) { return primary_serves(ring, x, up, has_majority); }));
 }
 
-struct local_reach {
-  bool reads = true, writes = true;
+struct partition_reach {
+  bool reads = false, writes = false, has_owner = false;
+
+  /// A fallback has none of the older keys, so even a sloppy quorum needs one owner.
+  bool is_whole() const { return reads && writes && has_owner; }
 };
 
-local_reach reach_in_zone(const ring& ring, const bucket& bucket, const std::vector<node_id>& owners,
-                          const std::set<node_id>& up, std::optional<node_id> from) {
-  if (!from)
+partition_reach reach_of(const ring& ring, const bucket& bucket, partition_id partition, const std::set<node_id>& up,
+                         std::optional<node_id> from) {
+  auto owners = ring.owners_of(partition, bucket);
+  if (owners.empty())
     return {};
-  auto is_met = [&](const zone_demand& zone) {
+  auto live = count_up(owners, up);
+  auto is_met = [&](const quorum_demand& x) {
     uint32_t local = 0;
-    for (size_t i = 0; i < owners.size() && local < zone.required; ++i)
-      local += !zone.is_remote(i) && up.contains(owners[i]) ? 1 : 0;
-    return local >= zone.required;
+    for (size_t i = 0; i < owners.size() && local < x.zone.required; ++i)
+      local += !x.zone.is_remote(i) && up.contains(owners[i]) ? 1 : 0;
+    return up.size() >= x.required && live >= bucket.owners_needed(x.required, x.required_owners) &&
+           (!from || local >= x.zone.required);
   };
-  owner_set set{ring, bucket, *from, owners};
-  return {is_met(read_demand(set).zone), is_met(write_demand(set).zone)};
+  owner_set set{ring, bucket, from.value_or(owners.front()), owners};
+  return {is_met(read_demand(set)), is_met(write_demand(set)), live > 0};
 }
 
 } // namespace
@@ -55,17 +61,15 @@ bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<nod
                       std::optional<node_id> from) {
   if (bucket.has_primaries())
     return count_served(ring, strong_vnodes(ring, bucket), up) > 0;
-  for (uint32_t p = 0; p < ring.partitions(); ++p) {
-    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
-    auto zone = reach_in_zone(ring, bucket, owners, up, from);
-    auto is_met = [&, live = count_up(owners, up)](uint32_t all, uint32_t of_owners) {
-      all = std::min(all, static_cast<uint32_t>(owners.size()));
-      return up.size() >= all && live >= bucket.owners_needed(all, of_owners);
-    };
-    if ((is_met(bucket.r, bucket.pr) && zone.reads) || (is_met(bucket.w, bucket.pw) && zone.writes))
+  for (uint32_t p = 0; p < ring.partitions(); ++p)
+    if (auto x = reach_of(ring, bucket, static_cast<partition_id>(p), up, from); x.reads || x.writes)
       return true;
-  }
   return false;
+}
+
+bool serves_partition(const ring& ring, const bucket& bucket, partition_id partition, const std::set<node_id>& up,
+                      std::optional<node_id> from) {
+  return reach_of(ring, bucket, partition, up, from).is_whole();
 }
 
 bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up, std::optional<node_id> from) {
@@ -73,15 +77,10 @@ bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_i
     auto vnodes = strong_vnodes(ring, bucket);
     return 2 * count_served(ring, vnodes, up) > vnodes.size();
   }
-  uint32_t served = 0;
-  for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p) {
-    auto owners = ring.owners_of(static_cast<partition_id>(p), bucket);
-    auto zone = reach_in_zone(ring, bucket, owners, up, from);
-    auto needed = std::min(std::max(bucket.r, bucket.w), static_cast<uint32_t>(owners.size())); // As requests do.
-    auto owners_needed = std::max(bucket.owners_needed(needed, std::max(bucket.pr, bucket.pw)), 1U);
-    served += up.size() >= needed && count_up(owners, up) >= owners_needed && zone.reads && zone.writes ? 1 : 0;
-  }
-  return 2 * served > ring.partitions();
+  uint32_t served = 0, all = ring.partitions();
+  for (uint32_t p = 0; 2 * served <= all && 2 * (p - served) < all; ++p)
+    served += serves_partition(ring, bucket, static_cast<partition_id>(p), up, from) ? 1 : 0;
+  return 2 * served > all;
 }
 
 bool serves_all_after_failover(const ring& ring, const bucket& bucket, const std::set<node_id>& up) {

@@ -70,6 +70,13 @@ class Replicas(FeedCase):
             wait_until(lambda: "n1 has reached maxclients" in summary(), SOON, "the verdict names the limit")
             self.assertEqual(client.call("CONFIG", "SET", "maxclients", 100), "OK")
 
+    def test_a_peer_tells_of_a_member_that_has_reached_maxclients(self):
+        n1, n2 = self.cluster(2, buckets=buckets("plain", n=2))
+        with n1.client(SOON) as client:
+            self.assertEqual(client.call("CONFIG", "SET", "maxclients", 1), "OK")
+            wait_until(lambda: b"n1 has reached maxclients" in ask(n2, "GET", "/status").body, SOON, "n2 names the limit")
+            self.assertEqual(client.call("CONFIG", "SET", "maxclients", 100), "OK")
+
     def test_a_hint_is_shown_from_its_fallback_to_its_owner_until_it_is_handed_over(self):
         cluster = self.cluster(4, buckets=buckets("plain", "one"), partitions=16)
         wait_until(lambda: all(map(is_level, cluster)), SOON, "all copies are complete")

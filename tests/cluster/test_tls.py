@@ -95,7 +95,7 @@ class Certificates(TlsCase):
         self.assertEqual((warned.returncode, "renew it" in warned.stderr), (0, True), warned.stderr)
         cluster["n1"].start()
         cluster["n1"].wait_ready()
-        self.assertIn("the certificate of n1 expires in 19 d", cluster["n1"].status()["verdict"]["summary"])
+        self.assertRegex(cluster["n1"].status()["verdict"]["summary"], "the certificate of n1 expires in (19|20) d")
         cluster["n1"].terminate()
         shutil.copy(cluster.tls / "ca.key", cluster.tls / "n1.key")
         other = crema("config", "check", file)

@@ -39,10 +39,18 @@ TEST_F(Verdict, SaysThatAllIsWellBesideNotes) {
 }
 
 TEST_F(Verdict, WarnsOfTheEndOfACertificate) {
-  status["certificate_left_ms"] = 3 * 86'400'000;
-  EXPECT_EQ(first_line(), "warning: the certificate of n1 expires in 3 d 0 h; all buckets still serve");
-  status["certificate_left_ms"] = 0;
-  EXPECT_EQ(first_line(), "warning: the certificate of n1 has expired; all buckets still serve");
+  status["members"][1]["certificate_left_ms"] = 3 * 86'400'000;
+  EXPECT_EQ(first_line(), "warning: the certificate of n2 expires in 3 d 0 h; all buckets still serve");
+  status["members"][1]["certificate_left_ms"] = 0;
+  EXPECT_EQ(first_line(), "warning: the certificate of n2 has expired; all buckets still serve");
+}
+
+TEST_F(Verdict, NamesASlowLinkBetweenTwoOthersUnlessOneOfThemIsTheCause) {
+  status["members"][1]["slow_peers"] = {"n3"};
+  status["members"][2]["slow_peers"] = {"n2"};
+  EXPECT_EQ(first_line(), "warning: the link between n2 and n3 is slow; all buckets still serve");
+  status["members"][2]["slow"] = "its disk";
+  EXPECT_EQ(first_line(), "warning: n3 is slow; all buckets still serve");
 }
 
 TEST_F(Verdict, GivesALostZoneOneLine) {
@@ -115,23 +123,15 @@ TEST_F(Verdict, GivesSeveralMembersTheTimeForWhichAllHaveBeenDown) {
 
 TEST_F(Verdict, FailsABucketOfWhichOnePartitionHasTooFewOwners) {
   take_down(1);
-  for (const auto* settings :
-       {R"({"quorum": "sloppy", "r": 1, "w": 1, "copies_live": 0})",
-        R"({"quorum": "strict", "r": 1, "w": 3, "copies_live": 2})",
-        R"({"quorum": "strict", "r": "local", "w": "local", "n_per_zone": 2, "copies_live": 5})"}) {
-    status["buckets"][0].update(json::parse(settings));
-    EXPECT_EQ(first_line(), "failing: n2 is down; requests fail in bucket carts") << settings;
-  }
-  status["buckets"][0]["n_per_zone"] = 3;
   EXPECT_EQ(first_line(), "warning: n2 is down; all buckets still serve");
+  status["buckets"][0]["zones_without_quorum"] = {"west", "east"};
+  EXPECT_EQ(first_line(), "failing: n2 is down; requests fail in bucket carts");
 }
 
 TEST_F(Verdict, TellsOfAnotherZoneWhoseLastNodeLacksALocalQuorum) {
-  status["buckets"][0].update(json::parse(R"({"quorum": "strict", "r": "local", "w": "local", "n_per_zone": 2})"));
   take_down(4);
+  status["buckets"][0]["zones_without_quorum"] = {"east"};
   EXPECT_EQ(first_line(), "failing: east lacks a local quorum, and 1 more problem; some requests may be refused");
-  take_down(5);
-  EXPECT_EQ(first_line(), "warning: east is down; all buckets still serve");
 }
 
 TEST_F(Verdict, DoesNotCallMissingCopiesWell) {

@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "gateway/context/environment.hpp"
+#include "gateway/context/node_status.hpp"
 
 #include <algorithm>
 #include <ctime>
@@ -99,7 +100,7 @@ std::string node_vitals::on_tick(const environment& env) {
   set(vital_sample::round_trip_us, machine.round_trip_us);
   auto note = board.add_own(env.opts().self, x,
                             {address_of_page(env), newest_slow_requests(env.logs),
-                             keys.end_period(static_cast<double>(elapsed_us) / million)});
+                             keys.end_period(static_cast<double>(elapsed_us) / million), own_troubles(env)});
   std::set<node_id> members{env.opts().self};
   for (const auto& node : env.view().nodes)
     members.insert(node.id);

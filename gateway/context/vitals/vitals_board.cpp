@@ -43,6 +43,7 @@ std::optional<vital_details> decode_details(std::string_view text) {
   for (auto count = in.varint(); count > 0 && in.ok(); --count)
     x.busiest.push_back(
         {static_cast<bucket_id>(in.varint()), std::string{in.bytes()}, static_cast<double>(in.varint()) / rate_scale});
+  x.troubles = in.bytes();
   return in.ok() ? std::optional{std::move(x)} : std::nullopt;
 }
 
@@ -65,6 +66,7 @@ std::string vital_details::encode() const {
     out.bytes(x.key);
     out.varint(static_cast<uint64_t>(std::llround(x.per_second * rate_scale)));
   }
+  out.bytes(troubles);
   return text;
 }
 

@@ -44,6 +44,7 @@ struct vital_details {
   std::string page; ///< The address of its status page, or empty.
   std::vector<shared_slow_request> slow{};
   std::vector<hot_key> busiest{};
+  std::string troubles{}; ///< A JSON object of those that only the member itself can see.
 
   std::string encode() const;
 };

@@ -1,5 +1,7 @@
 #include "protocol/link/reach.hpp"
 
+#include "protocol/health/node_condition.hpp"
+
 #include <gtest/gtest.h>
 
 namespace crema::protocol::reach_test {
@@ -68,6 +70,23 @@ TEST(Reach, ALocalQuorumNeedsTheOwnersOfTheNodesZone) {
   EXPECT_FALSE(reaches_a_quorum(ring, b, up, node_id{0}));
   EXPECT_FALSE(serves_bucket(ring, b, up, node_id{0}));
   EXPECT_TRUE(serves_bucket(ring, b, {node_id{2}, node_id{3}}, node_id{2}));
+}
+
+TEST(Reach, AZoneWithMoreNodesThanCopiesLacksAQuorumOnlyWithoutAnOwner) {
+  auto ring = four_nodes(false);
+  ring.members.push_back({node_id{4}, "n4", "h", ""});
+  ring.members[2].zone = ring.members[3].zone = ring.members[4].zone = "b";
+  ring.owners.assign(8, {node_id{0}, node_id{2}, node_id{1}, node_id{3}});
+  ring.buckets.front().set({4, 2, 2, {2, true, true}});
+  auto zones_without = [&ring](node_id lost) {
+    node_facts facts;
+    for (const auto& m : ring.members)
+      if (m.id != lost)
+        facts.up.insert(m.id);
+    return zones_without_quorum(ring, ring.buckets.front(), facts);
+  };
+  EXPECT_EQ(zones_without(node_id{4}), std::set<std::string>{});
+  EXPECT_EQ(zones_without(node_id{3}), std::set<std::string>{"b"});
 }
 
 } // namespace crema::protocol::reach_test
