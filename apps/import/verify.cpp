@@ -56,8 +56,14 @@ public:
 
   result<void> on_part(key_part&& part) override {
     auto bucket = route_db(options_, target_, part.db, false);
-    if (!bucket && missing_dbs_.insert(part.db).second)
+    auto is_new_db = source_dbs_.insert(part.db).second;
+    if (!bucket && is_new_db)
       on_unsupported(std::nullopt, bucket.error().text);
+    if (bucket && is_new_db && *bucket == nullptr)
+      remark(fmt::format("db {} of the source is not chosen, and is not compared", part.db));
+    else if (bucket && is_new_db && (*bucket)->siblings)
+      remark(
+          fmt::format("bucket {} keeps siblings, and only the newest value of each key is compared", (*bucket)->name));
     if (!bucket || *bucket == nullptr || part.content.cancelled)
       return {};
     if (options_.skip_unsupported && !part.is_string() && !(*bucket)->strong) {
@@ -98,6 +104,9 @@ public:
   result<void> find_extra_keys() {
     if (nodes_ != nullptr && !nodes_->finish())
       return target_.lost();
+    for (const auto& [db, bucket] : options_.dbs)
+      if (!source_dbs_.contains(db))
+        remark(fmt::format("the source has no keys in db {}", db));
     for (const auto& bucket : target_.buckets())
       if (is_compared(bucket))
         CREMA_CHECK(find_extra_keys(bucket));
@@ -201,7 +210,7 @@ private:
   collection_gatherer gathered_{collection_gatherer::limit::of_clients};
   key_probes probes_{[this] { return target_.now_ms() + tolerance_ms_; }};
   findings differences_;
-  std::set<uint64_t> missing_dbs_;
+  std::set<uint64_t> source_dbs_;
   std::map<uint64_t, uint64_t> shared_keys_; ///< The number of keys that both sides have, by the db of the bucket.
   uint64_t keys_ = 0, last_reported_ = 0, awaited_bytes_ = 0;
 };

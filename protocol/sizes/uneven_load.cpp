@@ -46,7 +46,8 @@ std::vector<std::string> uneven_load(const ring& known, const cluster_sizes& siz
       auto share = rate / sizes.requests_per_second.at(id);
       if (share > 0.5 && share * weights > fair_shares_max * m->weight)
         notes.push_back(m->name + " takes " + std::to_string(std::lround(100 * share)) +
-                        " % of the requests to bucket " + b->name + ": spread the clients over all nodes" +
+                        " % of the requests to bucket " + b->name +
+                        ": unless a backup or an import is the cause, spread the clients over all nodes" +
                         (slots_by_owner ? ", and look for a hot key or hash tag"
                          : b->db == 0   ? ". Cluster-aware clients need `CONFIG SET cluster-clients owners`"
                                         : ""));

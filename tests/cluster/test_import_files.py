@@ -35,6 +35,7 @@ class RdbFiles(FileCase):
         self.assertEqual(node.ask("FCALL", "lib_f", 0), 7)
         self.assertIn("are the same", self.run_import(node, dump, "--verify"))
         self.assertIn("are the same", self.run_import(node, source.url, "--verify"))
+        self.assertRegex(self.run_import(node, dump, "--verify", "--db", 3), "(?s)db 1 .* is not compared.*no keys in db 3")
 
         changes = {"text": ("SET", "text", "x"), "number": ("EXPIRE", "number", 1000), "empty": ("DEL", "empty"),
                    "extra": ("SET", "extra", 1), "hll": ("PFADD", "hll", "c"), "large list": ("LSET", "large list", 299, "x"),
