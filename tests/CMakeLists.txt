@@ -114,6 +114,10 @@ if(NOT CREMA_CAF_FREE)
     add_test(NAME simulation.feed_outlives_a_cut_off_node COMMAND crema sim --sites --seed 7501122 --nodes 6 --minutes 1 --quiet)
     add_test(NAME simulation.feed_does_not_begin_at_a_cut_off_node
       COMMAND crema sim --seed 942 --nodes 3 --minutes 1 --faults partition,crash,disk --buckets threads --quiet)
+    add_test(NAME simulation.feed_waits_for_an_owner_whose_page_fails
+      COMMAND crema sim --seed 12020220 --nodes 3 --minutes 1 --buckets registers,siblings,threads,tallies --quiet)
+    add_test(NAME simulation.no_pooling_beside_a_replica_in_sync
+      COMMAND crema sim --seed 12013017 --nodes 3 --minutes 1 --buckets sharded --quiet)
     add_test(NAME simulation.proposer_with_a_full_disk_pauses
       COMMAND crema sim --seed 256 --nodes 3 --minutes 1 --faults loss,partition,disk --buckets siblings,threads --quiet)
     add_test(NAME simulation.postponed_settlement_trims_the_log

@@ -35,7 +35,7 @@ public:
     if (!take_lost_records(own_, m)) {
       if (m.at == own_.last() && own_.last() < m.until && !longer_)
         longer_ = {from, now};
-      if (pool_ && !longer_)
+      if (pool_ && !longer_ && !has_successor_in_sync())
         pool_->on_fruitless_fetch(from, m.at, send);
       return false;
     }
@@ -73,6 +73,12 @@ private:
     node_id node;
     lease_instant since;
   };
+
+  /// Such a replica takes over, and may have all the records although it can give none of them to this log.
+  bool has_successor_in_sync() const {
+    const auto& place = replica_.place;
+    return any_of(place.roles.in_sync, [&](node_id x) { return x != replica_.self && place.holders.contains(x); });
+  }
 
   replica_parts& replica_;
   log_copy& own_;
