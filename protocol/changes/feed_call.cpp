@@ -16,6 +16,11 @@ namespace {
 constexpr tunable<size_t> listings_at_once{16, 1, 4};
 constexpr size_t page_rounds_max = 32;
 
+/// A predicate for the owners that lack a write which the consumer was given.
+auto lack_of(const dot_clock& have) {
+  return [&have](const partition_survey::answer& source) { return !source.mark.clock->covers(have); };
+}
+
 } // namespace
 
 const char* word_of(feed_result::state x) {
@@ -94,7 +99,7 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
     place.doubtful.subtract(place.have);
   }
   // An owner that lacks a given write would take keys back in time, so it is asked only if no other one can be.
-  auto lacks_some = [&place](const auto& source) { return !source.mark.clock->covers(place.have); };
+  auto lacks_some = lack_of(place.have);
   std::stable_partition(x.sources.begin(), x.sources.end(), [&](const auto& source) { return !lacks_some(source); });
   // A cut-off owner may be far behind. The others could then have trimmed what the consumer would need again.
   // A listing cannot end now anyway, and would bring back deleted keys that no earlier cursor gives as gone.
@@ -143,7 +148,13 @@ std::vector<feed_call::page_order> feed_call::next_round() {
 void feed_call::take_page(size_t index, result<change_page> page) {
   auto& x = parts_[index];
   if (!page || page->loss != feed_loss::none) {
+    auto lacks_some = lack_of(result_.cursor.partitions[index].dots.have);
+    // The failed owner is up, so it is worth waiting for. One that lacks its writes may be behind by more than the
+    // logs.
+    auto waits_for_it = !page && !is_strong_ && !result_.cursor.is_reachable && !lacks_some(x.sources.front());
     x.sources.erase(x.sources.begin());
+    if (waits_for_it)
+      std::erase_if(x.sources, lacks_some);
     if (!page && x.sources.empty())
       x.cause = page.error().text;
     else if (page && (x.sources.empty() || page->loss != feed_loss::trimmed)) // Another owner may have a longer log.

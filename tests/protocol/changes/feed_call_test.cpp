@@ -151,6 +151,22 @@ TEST(StaleOwner, ListsNothingWhileTheOwnersOfAnAcknowledgedWriteAreAway) {
   EXPECT_EQ(running.finish().reached, feed_result::state::waiting);
 }
 
+TEST(StaleOwner, IsNotAskedInPlaceOfOneWhosePageHasFailed) {
+  feed_cursor cursor{1, 0, 0, 0, false, {{}}, true};
+  cursor.partitions[0].dots.have.add(dot{7, 1});
+  auto newer = cursor.partitions[0].dots.have;
+  newer.add(dot{7, 2});
+  feed_call running{{cursor, false, 100, 5000}, false};
+  running.take_survey(0, {{{node_id{0}, "n1", {feed_mark::kind::source, newer}},
+                           {node_id{2}, "n3", {feed_mark::kind::source, dot_clock{}}}},
+                          {"n2"},
+                          2});
+  ASSERT_EQ(running.next_round().size(), 1U);
+  running.take_page(0, fail(errc::storage_failure, "cannot scan"));
+  EXPECT_TRUE(running.next_round().empty());
+  EXPECT_EQ(running.finish().cause, "cannot scan");
+}
+
 TEST_F(ChangeFeed, OutlivesACallAtANodeThatHasBeenCutOffForLong) {
   call(all);
   for (size_t i : {0, 1})
