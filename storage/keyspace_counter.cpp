@@ -1,6 +1,7 @@
 #include "storage/keyspace_counter.hpp"
 
 #include "base/key_sample.hpp"
+#include "protocol/convergent/large/large_head.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/data/object.hpp"
@@ -136,7 +137,8 @@ keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places
       if (auto end = end_of_key(object, now_ms)) {
         ++keys;
         ++keys_here;
-        bytes_here += static_cast<double>(key.size() + object.size());
+        auto head = protocol::convergent::large_head::of(object);
+        bytes_here += static_cast<double>(key.size() + object.size() + (head ? head->bytes : 0));
         expiring += *end == 0 ? 0 : 1;
         left_ms += *end == 0 ? 0 : static_cast<double>(*end - now_ms);
       }

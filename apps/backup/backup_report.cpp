@@ -1,5 +1,6 @@
 #include "apps/backup/backup_report.hpp"
 
+#include "apps/backup/damage_check.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "base/containers.hpp"
 #include "base/text.hpp"
@@ -180,10 +181,8 @@ int report_backups(const backup_options& options) {
       continue;
     for (const auto& what : damages)
       errors.add(fmt::format("backup {}: {}", x.number, what));
-    if (auto state = harmless(state_of(x)); damages.empty() && tells)
-      std::cout << fmt::format("backup {} {}{}\n", x.number,
-                               state == "complete" ? "is whole" : "has intact files, and is " + state,
-                               x.left_out.empty() ? "" : "; --bucket has left out " + harmless(joined(x.left_out)));
+    if (damages.empty() && tells)
+      std::cout << fmt::format("backup {} {}\n", x.number, harmless(soundness_of(x)));
   }
   if (options.check && !options.json && !options.quiet && !found.empty())
     std::cout << "the newest was begun at " << moment_in_words(backups.find(found.rbegin()->first)->begun_ms) << "\n";

@@ -2,6 +2,7 @@
 
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
+#include "base/text.hpp"
 
 #include <algorithm>
 
@@ -62,6 +63,12 @@ const backup_point* damage_check::whole_before(const backup_point& point, const 
            of(x, bucket).empty();
   });
   return found != all.rend() ? &*found : nullptr;
+}
+
+std::string soundness_of(const backup_point& x) {
+  auto state = state_of(x);
+  return (state == "complete" ? "is whole" : "has intact files, and is " + state) +
+         (x.left_out.empty() ? "" : "; --bucket has left out " + joined(x.left_out));
 }
 
 } // namespace crema::cli

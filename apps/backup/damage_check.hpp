@@ -42,4 +42,7 @@ private:
   uint64_t read_bytes_ = 0;
 };
 
+/// Of a backup without damage: "is whole", or "has intact files, and is partial", with the buckets that it left out.
+std::string soundness_of(const backup_point& x);
+
 } // namespace crema::cli

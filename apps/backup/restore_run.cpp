@@ -227,10 +227,10 @@ bool restore_run::is_whole() {
   damages.resize(std::min(damages.size(), named_max));
   for (auto& what : damages)
     refuse(std::move(what));
-  return refuse(fmt::format("backup {} cannot be restored, and nothing was changed{}", point_->number,
-                            other == nullptr ? ""
-                                             : fmt::format(" (allowed: --at {}, the backup of {}, which is whole)",
-                                                           other->number, moment_in_words(other->begun_ms))));
+  auto advice = other == nullptr ? ""
+                                 : fmt::format(" (allowed: --at {}, the backup of {}, which {})", other->number,
+                                               moment_in_words(other->begun_ms), harmless(soundness_of(*other)));
+  return refuse(fmt::format("backup {} cannot be restored, and nothing was changed{}", point_->number, advice));
 }
 
 bool restore_run::are_empty() {

@@ -181,18 +181,18 @@ private:
           "issue new ones with `crema tls add NODE --force`");
   }
 
-  /// Links between two other members, which are both well as this node sees them.
+  /// Links between two other members, which blame each other and are both well as this node sees them.
   void add_slow_links() {
-    auto is_well = [this](const std::string& name) {
-      return name != text_in(status_, "node") && any_of(members_, [&name](const json& m) {
-               return text_in(m, "name") == name && text_in(m, "state") == "up" && !m.contains("slow");
+    auto blames = [this](const std::string& name, const std::string& peer) {
+      return name != text_in(status_, "node") && any_of(members_, [&](const json& m) {
+               return text_in(m, "name") == name && !m.contains("slow") && contains(texts_in(m, "slow_peers"), peer);
              });
     };
     std::set<std::string> links;
     for (const auto& m : members_)
       for (const auto& peer : texts_in(m, "slow_peers"))
-        if (auto name = text_in(m, "name"); is_well(name) && is_well(peer))
-          links.insert(std::min(name, peer) + " and " + std::max(name, peer));
+        if (auto name = text_in(m, "name"); name < peer && blames(name, peer) && blames(peer, name))
+          links.insert(fmt::format("{} and {}", name, peer));
     if (!links.empty())
       add(level::warning,
           fmt::format("the link between {} is slow{}", *links.begin(),

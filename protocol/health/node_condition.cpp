@@ -236,7 +236,6 @@ std::set<std::string> zones_without_quorum(const ring& ring, const bucket& bucke
   for (const auto& m : ring.members)
     if (facts.up.contains(m.id))
       coordinators.emplace(m.zone, m.id);
-  std::erase_if(able, is_one_of(facts.exhausted));
   std::set<std::string> zones;
   for (auto partition : partitions_in_use(ring, bucket)) {
     auto counted = able;

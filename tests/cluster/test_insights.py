@@ -119,6 +119,11 @@ class Keys(FeedCase):
             keys, examined, cursor = keys + page["keys"], examined + page["examined"], page["next"]
         return sorted(keys, key=lambda x: -x["bytes"]), examined
 
+    def test_the_size_of_a_bucket_includes_the_members_of_a_large_convergent_key(self):
+        node = self.feeding("boards", size=1)["n1"]
+        self.write(node, 0, [("SADD", "many", *(f"{i:0100}" for i in range(5000)))])
+        wait_until(lambda: node.status()["buckets"][0].get("bytes", 0) > 500_000, SOON, "the status has the size")
+
     def test_the_largest_and_the_busiest_keys_of_every_kind_of_bucket(self):
         cluster = self.feeding(*KINDS)
         n1, n2, n3 = cluster

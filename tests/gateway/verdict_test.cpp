@@ -47,6 +47,7 @@ TEST_F(Verdict, WarnsOfTheEndOfACertificate) {
 
 TEST_F(Verdict, NamesASlowLinkBetweenTwoOthersUnlessOneOfThemIsTheCause) {
   status["members"][1]["slow_peers"] = {"n3"};
+  EXPECT_EQ(verdict_of(status)["level"], "ok") << "n2 may only be the last to end the probation of n3";
   status["members"][2]["slow_peers"] = {"n2"};
   EXPECT_EQ(first_line(), "warning: the link between n2 and n3 is slow; all buckets still serve");
   status["members"][2]["slow"] = "its disk";
