@@ -149,8 +149,7 @@ void feed_call::take_page(size_t index, result<change_page> page) {
   auto& x = parts_[index];
   if (!page || page->loss != feed_loss::none) {
     auto lacks_some = lack_of(result_.cursor.partitions[index].dots.have);
-    // The failed owner is up, so it is worth waiting for. One that lacks its writes may be behind by more than the
-    // logs.
+    // The failed owner is up, so it is worth waiting for. One that lacks its writes may be far behind.
     auto waits_for_it = !page && !is_strong_ && !result_.cursor.is_reachable && !lacks_some(x.sources.front());
     x.sources.erase(x.sources.begin());
     if (waits_for_it)

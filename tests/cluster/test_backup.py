@@ -174,7 +174,7 @@ class Interrupted(BackupCase):
             for line in backup.stderr:
                 self.assertRegex(line, r"^\[[#-]+\] +\d+ % ", "it tells nothing but its progress")
         self.assertEqual(backup.returncode, 0)
-        cluster["n2"].ask("FLUSHDB")
+        cluster["n2"].ask("FLUSHDB", timeout=60 * SLOWNESS)
         self.crema(cluster, "restore", directory)
         self.check_filled(cluster["n3"], self.COUNT)
         self.assertEqual([*directory.rglob("*.unfinished")], [])

@@ -72,8 +72,8 @@ class Page(ClusterCase):
         page.wait_text("#commands", "SET")
         n1.ask("CONFIG", "SET", "slowlog-log-slower-than", "1")
         n1.ask("SET", "taken", "its time")
-        page.wait_text("#slow summary", "SET taken its time")
-        self.assertIn("asked put", page.run("return document.querySelector('#slow pre').textContent"))
+        page.wait_text("#slow", "SET taken its time")  # The page's own lookups may have ended later, and stand above it.
+        self.assertRegex(page.run("return document.querySelector('#slow').textContent"), "(?s)SET taken its time.*asked put")
         for width in (375, 1200):
             page.show_as(width, dark=width == 375)
             self.assertEqual(page.run("return document.documentElement.scrollWidth"), width, "nothing sticks out")

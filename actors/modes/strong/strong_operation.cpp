@@ -2,12 +2,12 @@
 
 #include "base/bytes.hpp"
 #include "base/error_words.hpp"
-#include "protocol/modes/strong/lasting_outage.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/waiting_requests.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
 #include "protocol/modes/strong/transactions/request_plan.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/pipelines/lasting_outage.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -196,14 +196,14 @@ bool strong_operation::needs_partition_in_lasting_outage() const {
                                 : std::vector<uint32_t>{};
   needed.push_back(partition);
   return any_of(needed, [&](uint32_t x) {
-    return protocol::strong::is_in_lasting_outage(ring, {bucket->id, static_cast<partition_id>(x)}, !request.read_only,
-                                                  may_return);
+    return protocol::is_in_lasting_outage(ring, {bucket->id, static_cast<partition_id>(x)}, !request.read_only,
+                                          may_return);
   });
 }
 
 void strong_operation::wait_or_give_up() {
   if (needs_partition_in_lasting_outage())
-    return give_up(fmt::format("{}; {}", cause_of_delay(), protocol::strong::lasting_outage_words));
+    return give_up(fmt::format("{}; {}", cause_of_delay(), protocol::lasting_outage_words));
   try_again_later();
 }
 

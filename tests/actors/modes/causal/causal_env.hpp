@@ -25,6 +25,7 @@ inline env_ptr causal_env(durability how = durability::interval) {
     ring->members.push_back({node_id{i}, "n" + std::to_string(i + 1), "h", "", 1});
   ring->owners.assign(8, {node_id{0}, node_id{1}, node_id{2}});
   env->first_ring = ring;
+  env->own_time = [] { return lease_instant{}; };
   env->wall_micros = [] { return uint64_t{1'700'000'000'000'000}; };
   env->log = std::make_shared<spdlog::logger>("test", std::make_shared<spdlog::sinks::null_sink_mt>());
   return env;

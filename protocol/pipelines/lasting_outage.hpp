@@ -7,7 +7,7 @@
 #include <functional>
 #include <string_view>
 
-namespace crema::protocol::strong {
+namespace crema::protocol {
 
 /// A part of the text of such a refusal, by which a connection tells it from a timeout.
 constexpr std::string_view lasting_outage_words = "too many owners have been down for long";
@@ -24,4 +24,4 @@ inline bool is_in_lasting_outage(const ring& known, vnode_id id, bool writes,
   return is_out && cure_of_minority(known, may_return).empty();
 }
 
-} // namespace crema::protocol::strong
+} // namespace crema::protocol
