@@ -42,7 +42,8 @@ private:
   uint64_t read_bytes_ = 0;
 };
 
-/// Of a backup without damage: "is whole", or "has intact files, and is partial", with the buckets that it left out.
+/// Describes the completeness of a backup whose files are intact, for example as "is whole". It also names the buckets
+/// that --bucket has excluded.
 std::string soundness_of(const backup_point& x);
 
 } // namespace crema::cli

@@ -34,9 +34,9 @@ public:
     uint64_t round_trip_us = 0; ///< The nearer half of the peers has answered within this time since the last call.
   };
   virtual readings take_readings() { return {}; }
-  /// Begins an orderly stop of the node.
   /// The names of the peers that this node takes for slow.
   virtual std::set<std::string> slow_peers() const { return {}; }
+  /// Begins an orderly stop of the node.
   virtual void shut_down() {}
   /// While the result is held, the node is not removed, and peers that stop with it stay.
   virtual std::shared_ptr<void> hold_for_pops() { return nullptr; }

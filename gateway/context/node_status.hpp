@@ -9,7 +9,8 @@ namespace resp {
 class environment;
 }
 
-/// What only this node can see of its troubles, as a JSON object for its row in the status of every member.
+/// This node's local warnings as a JSON object: maxclients, certificate expiry and slow peers. Every member adds them
+/// to this node's row in its status.
 std::string own_troubles(const resp::environment& env);
 
 /// @returns a function for any thread that adds what only the gateway knows to the JSON of the node's status: the last
