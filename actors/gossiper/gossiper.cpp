@@ -185,10 +185,10 @@ bool note_disk_level(gossiper_state& st) {
   auto before = std::exchange(st.disk, disk.level);
   if (before == disk.level)
     return false;
-  if (disk.level > before)
-    st.env->log->warn("the disk {} ({} MiB of room, and a reserve of {} MiB)", in_words(disk.level), disk.room >> 20,
-                      disk.reserve >> 20);
-  st.env->record({protocol::event_kind::node, fmt::format("the disk of {} {}", st.env->name, in_words(disk.level))});
+  st.env->record({.kind = protocol::event_kind::node,
+                  .text = fmt::format("the disk {} ({} MiB of room, and a reserve of {} MiB)", in_words(disk.level),
+                                      disk.room >> 20, disk.reserve >> 20),
+                  .is_warning = disk.level > before});
   return true;
 }
 

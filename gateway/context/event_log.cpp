@@ -28,7 +28,7 @@ std::string events_and_backup(const std::vector<protocol::event>& events, const 
 void event_log::record(protocol::event x) {
   x = protocol::printable(std::move(x));
   if (x.user.empty() && x.address.empty())
-    log_->info("{}", x.text);
+    log_->log(x.is_warning ? spdlog::level::warn : spdlog::level::info, "{}", x.text);
   else
     log_->info("{}, by the user {} at {}", x.text, x.user, x.address);
   x.node = node_;

@@ -34,6 +34,7 @@ struct event {
   std::string user{}, address{}; ///< The client that has asked for it. Empty: the node has acted by itself.
   std::string node{};            ///< The node that has recorded it.
   uint64_t time_us = 0;          ///< Since 1970. With `node`, it identifies the event.
+  bool is_warning = false;       ///< The level of its line in the log. It is neither stored nor sent.
 };
 
 } // namespace crema::protocol
