@@ -146,19 +146,14 @@ bool may_read_all_keys(const user& who, bucket_ref bucket, std::string_view pref
   });
 }
 
-bool may_select(const user& who, bucket_ref bucket) {
-  auto db = bucket.db.value_or(0);
-  if (db == 0 || std::ranges::all_of(who.selectors, [](const selector& x) { return x.dbs.empty(); }))
-    return true;
-  auto is_allowed_by = [&who](std::string_view word) {
+bool may_use_bucket(const user& who, bucket_ref bucket) {
+  auto may_select = [&who](std::string_view word) {
     return judge(who, *resp::find_command("select"), {"select", word}, {}).why == denial::none;
   };
-  return is_allowed_by(std::to_string(db)) || is_allowed_by(bucket.name);
-}
-
-bool may_use_bucket(const user& who, bucket_ref bucket) {
-  return std::any_of(who.selectors.begin(), who.selectors.end(),
-                     [&](const selector& x) { return has_bucket(x, bucket); });
+  auto db = bucket.db.value_or(0);
+  auto is_confined = std::ranges::any_of(who.selectors, [](const selector& x) { return !x.dbs.empty(); });
+  return std::ranges::any_of(who.selectors, [&](const selector& x) { return has_bucket(x, bucket); }) &&
+         (db == 0 || !is_confined || may_select(std::to_string(db)) || may_select(bucket.name));
 }
 
 commands::script_call rights_of_script(const user& who, const command& spec, const arguments& args, bucket_ref bucket,

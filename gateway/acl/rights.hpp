@@ -33,13 +33,12 @@ struct bucket_ref {
 
 /// @param args of the command, of which there are as many as it needs. @param bucket where it is to be carried out.
 verdict judge(const user& who, const resp::command& spec, const std::vector<std::string_view>& args, bucket_ref bucket);
+/// For HTTP, which has no SELECT: also false if `+select|DB` rules would keep the user from the bucket.
 bool may_use_bucket(const user& who, bucket_ref bucket);
 /// @param by the command that finds the key. As for a key among its arguments, one selector has to allow both.
 bool may_read_key(const user& who, bucket_ref bucket, std::string_view key, const resp::command* by = nullptr);
 /// Whether may_read_key() holds for every key that begins so.
 bool may_read_all_keys(const user& who, bucket_ref bucket, std::string_view prefix, const resp::command& by);
-/// False if the user's rules name the dbs that it may SELECT, and it could not reach the bucket in that way.
-bool may_select(const user& who, bucket_ref bucket);
 /// The keys that one run of a script may use, and the commands that it must not call. The primary checks them call by
 /// call. @pre judge() admits the script. @param older_members a primary may run a released version.
 commands::script_call rights_of_script(const user& who, const resp::command& spec,

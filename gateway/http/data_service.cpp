@@ -116,7 +116,7 @@ const protocol::bucket* data_service::bucket_of(const exchange_ptr& to) const {
 void data_service::tell_buckets(const exchange_ptr& to, const acl::user& who) const {
   ordered_json all = ordered_json::array();
   for (const auto& b : env_.view().buckets) {
-    if (!acl::may_use_bucket(who, b) || !acl::may_select(who, b))
+    if (!acl::may_use_bucket(who, b))
       continue;
     ordered_json row{
         {"name", b.name}, {"db", b.db}, {"mode", protocol::word_of(b.mode)}, {"n", config::copies_json(b.n)}};

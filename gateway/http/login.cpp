@@ -42,7 +42,7 @@ std::optional<problem> refuse_to(const acl::user& who, const char* command, cons
     return make_problem("not_allowed",
                         "this needs the command " + std::string{spec.name} + ", which rename-command has disabled");
   auto found = acl::judge(who, spec, args, bucket);
-  if (found.why == acl::denial::none && !acl::may_select(who, bucket))
+  if (found.why == acl::denial::none && bucket.db && !acl::may_use_bucket(who, bucket))
     found = {acl::denial::bucket, std::string{bucket.name}};
   if (found.why == acl::denial::none)
     return std::nullopt;
