@@ -13,6 +13,7 @@ struct failure {
   errc why = errc::bad_request;
   std::string text;             ///< For a command it is the whole error reply, including the code: "ERR syntax error".
   bool outcome_unknown = false; ///< The write may have happened. Set by with_unknown_outcome().
+  bool is_immediate = false;    ///< The request has not waited for its deadline, because the cause is a lasting one.
 };
 
 template <class T>

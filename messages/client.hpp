@@ -81,6 +81,7 @@ struct client_request {
   bool read_only = false;  ///< run: a backup may answer with a follower read.
   bool crosses = false;    ///< run: its keys may be in several partitions, which rules out a follower read.
   bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
+  bool may_block = false;  ///< run: it serves a client's command that can block, such as BLPOP or XREAD.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;
   bool ignores_limit = false; ///< The request restores a crdt key or siblings, which may be beyond their limits.
@@ -128,6 +129,7 @@ struct client_reply {
   uint64_t id = 0;
   errc status = errc::ok;
   bool outcome_unknown = false; ///< Not ok: the write may have happened, and `error` says so.
+  bool is_immediate = false;    ///< As in failure.
   std::string error; ///< Not ok: the cause in words without the code, e.g. "needed 2, reachable 1: n2 down, n3 down".
   /// get: the values that have not expired, newest first; empty: not found. run, amend: the encoded reply.
   std::vector<client_value> values;
@@ -146,10 +148,11 @@ struct client_reply {
 
   uint64_t hot_key = 0; ///< run: the hash of a contended key, or 0.
 
-  failure to_failure() const { return {status, error, outcome_unknown}; }
+  failure to_failure() const { return {status, error, outcome_unknown, is_immediate}; }
   void set_failure(failure x) {
     status = x.why;
     outcome_unknown = x.outcome_unknown;
+    is_immediate = x.is_immediate;
     error = std::move(x.text);
   }
 };

@@ -125,7 +125,7 @@ void request_table::count(const client_request& request) {
   if (request.what == kind::explain || request.is_poll)
     return;
   ++requests_;
-  if (!request.partition) // Monitoring and backups visit the partitions of unused buckets too.
+  if (!request.partition || request.may_block) // Monitoring and backups visit the partitions of unused buckets too.
     rates_.count(request.bucket, request.pipelined, now);
   auto& counted = request.what == kind::get                                  ? gets
                   : request.what == kind::put || request.what == kind::amend ? puts_

@@ -139,8 +139,9 @@ result<serve_directory> serve_directory::open(const std::string& path, bool read
                             path, facts.st_uid, facts.st_gid));
   x.lock_ = storage::descriptor{::open(x.path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!x.lock_.valid() || ::flock(x.lock_.get(), LOCK_EX | LOCK_NB) != 0)
-    return fail(errno == EWOULDBLOCK ? path + " is used by another `crema serve`. Give each node its own --dir"
-                                     : storage::system_error(path, "lock").error);
+    return fail(errno == EWOULDBLOCK
+                    ? path + " is used by a running `crema serve`. Stop that node, or choose another --dir"
+                    : storage::system_error(path, "lock").error);
   auto file = storage::read_file(x.record_file());
   if (!file.what.ok())
     return fail(file.what.error);

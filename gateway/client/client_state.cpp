@@ -20,6 +20,9 @@ client_state::client_state(environment& shared, statistics& of_thread, request_p
   info.db = bucket_->db;
   info.fixed_bytes = sizeof(client_state) + sizeof(pipeline);
   log_out();
+  client_activity first;
+  first.last_us = last_us_;
+  board_.show(first);
 }
 
 client_state::~client_state() { env.clients.remove(info.id); }

@@ -24,9 +24,8 @@ std::string client_line(const client_list::client& x, const environment& env) {
   auto queued = now.queued == client_activity::not_queuing ? -1 : static_cast<int64_t>(now.queued);
   auto line = fmt::format("id={} addr={} laddr={} fd={} name={}", info.id, info.address, info.local_address,
                           info.descriptor, info.name);
-  auto age = since(info.connected_at_ms, env.now_ms(), 1000);
-  auto idle = std::min(age, since(now.last_us, env.steady_us(), 1'000'000)); // It may have sent nothing yet.
-  line += fmt::format(" age={} idle={} flags={} db={}", age, idle, flags_of(x), info.db);
+  line += fmt::format(" age={} idle={} flags={} db={}", since(info.connected_at_ms, env.now_ms(), 1000),
+                      since(now.last_us, env.steady_us(), 1'000'000), flags_of(x), info.db);
   line += fmt::format(" sub={} psub={} ssub={} multi={} watch={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0",
                       info.channels, info.patterns, info.shard_channels, queued, now.watched, now.input_bytes);
   line +=

@@ -99,6 +99,7 @@ void blocking_adapter::send(uint32_t request, protocol::strong::blocked_clients:
   x.key = "-";
   x.value = std::move(what.encoded);
   x.is_poll = what.is_poll;
+  x.may_block = true;
   x.needs_outcome = what.needs_outcome;
   home_.send(std::move(x));
 }

@@ -2,7 +2,6 @@
 
 #include "base/tunable.hpp"
 #include "protocol/modes/strong/request.hpp"
-#include "protocol/pipelines/lasting_outage.hpp"
 #include "protocol/pipelines/pipeline_steps.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/slot.hpp"
@@ -120,7 +119,7 @@ bool command_line::take_reply(uint64_t sequence, const result<std::string_view>&
   auto batch = batches_.extract(sequence);
   if (batch)
     end_batch(std::move(batch.mapped()), told, to);
-  if (has_steps && !told && told.error().why == errc::no_quorum && !told.error().text.contains(lasting_outage_words))
+  if (has_steps && !told && told.error().why == errc::no_quorum && !told.error().is_immediate)
     note_timeout(to);
   return !batch.empty();
 }

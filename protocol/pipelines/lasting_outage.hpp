@@ -5,12 +5,8 @@
 #include "protocol/topology/topology_roles.hpp"
 
 #include <functional>
-#include <string_view>
 
 namespace crema::protocol {
-
-/// A part of the text of such a refusal, by which a connection tells it from a timeout.
-constexpr std::string_view lasting_outage_words = "too many owners have been down for long";
 
 /// @param may_return false for the members that have been down for longer than a request waits.
 inline bool is_in_lasting_outage(const ring& known, vnode_id id, bool writes,

@@ -119,6 +119,18 @@ class Keys(FeedCase):
             keys, examined, cursor = keys + page["keys"], examined + page["examined"], page["next"]
         return sorted(keys, key=lambda x: -x["bytes"]), examined
 
+    def test_a_silent_client_is_idle_since_it_came_and_pops_count_as_requests(self):
+        node = self.feeding("one", size=1)["n1"]
+        with node.client():
+            rows = [dict(x.split("=") for x in line.split()) for line in node.ask("CLIENT", "LIST").decode().splitlines()]
+        self.assertEqual([x for x in rows if int(x["idle"]) > int(x["age"]) + 1], [])
+        self.write(node, 0, [("XADD", "stream", "*", "a", 1)])
+
+        def has_rate():
+            self.write(node, 0, [("XREAD", "STREAMS", "stream", 0)] * 50)
+            return node.status()["buckets"][0].get("requests_per_second", 0) > 10
+        wait_until(has_rate, SOON, "the reads are counted")
+
     def test_the_size_of_a_bucket_includes_the_members_of_a_large_convergent_key(self):
         node = self.feeding("boards", size=1)["n1"]
         self.write(node, 0, [("SADD", "many", *(f"{i:0100}" for i in range(5000)))])

@@ -203,7 +203,10 @@ bool strong_operation::needs_partition_in_lasting_outage() const {
 
 void strong_operation::wait_or_give_up() {
   if (needs_partition_in_lasting_outage())
-    return give_up(fmt::format("{}; {}", cause_of_delay(), protocol::lasting_outage_words));
+    return context_.reply_failure(
+        *this, {.why = errc::no_quorum,
+                .text = cause_of_delay() + "; too many owners have been down for long; nothing was done",
+                .is_immediate = true});
   try_again_later();
 }
 

@@ -72,6 +72,21 @@ TEST(Reach, ALocalQuorumNeedsTheOwnersOfTheNodesZone) {
   EXPECT_TRUE(serves_bucket(ring, b, {node_id{2}, node_id{3}}, node_id{2}));
 }
 
+TEST(Reach, OnePartitionWithoutItsQuorumCountsForTheStatus) {
+  node_facts facts;
+  facts.up = {node_id{0}, node_id{1}, node_id{2}};
+  auto fails = [&facts](const ring& x) { return !zones_without_quorum(x, x.buckets.front(), facts).empty(); };
+  auto strict = four_nodes(false), sloppy = four_nodes(true);
+  EXPECT_FALSE(fails(strict));
+  strict.buckets.front().w = 3;
+  EXPECT_TRUE(fails(strict));
+  sloppy.buckets.front().r = sloppy.buckets.front().w = 1;
+  facts.up = {node_id{0}, node_id{1}};
+  EXPECT_FALSE(fails(sloppy));
+  facts.up = {node_id{0}};
+  EXPECT_TRUE(fails(sloppy)) << "a fallback has none of the keys";
+}
+
 TEST(Reach, AZoneWithMoreNodesThanCopiesLacksAQuorumOnlyWithoutAnOwner) {
   auto ring = four_nodes(false);
   ring.members.push_back({node_id{4}, "n4", "h", ""});
