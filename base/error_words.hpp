@@ -70,6 +70,8 @@ constexpr std::string_view in_words(errc code) {
     return "the request is invalid";
   case errc::unseen:
     return "no owner in reach has all that this session has seen";
+  case errc::not_allowed:
+    return "the user lacks a right";
   case errc::moved:
     return "the bucket has just been sharded; nothing was done";
   case errc::no_space:

@@ -44,6 +44,8 @@ std::string_view to_string(errc code) {
     return "bad_request";
   case errc::unseen:
     return "unseen";
+  case errc::not_allowed:
+    return "not_allowed";
   case errc::moved:
     return "moved";
   case errc::no_space:

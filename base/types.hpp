@@ -82,6 +82,7 @@ enum class errc : uint8_t {
   bad_request,       ///< The client's input is invalid. Never sent between nodes.
   no_space,          ///< The disk has reached its reserve; nothing was written. Since message version 25.
   moved,             ///< The bucket has been sharded, and no copy of the request has run. Since message version 31.
+  not_allowed,       ///< The user lacks a right. Never sent between nodes.
 };
 
 /// A stable, lower-case name: "timeout", "no_quorum", ...

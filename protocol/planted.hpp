@@ -255,6 +255,7 @@ namespace crema::protocol {
   BUG(feed_ignores_lost_write) \
   BUG(feed_passes_trimmed) \
   BUG(feed_skips_absent_key) \
+  BUG(feed_misses_expired_members) \
   BUG(feed_passes_flush) \
   BUG(feed_ignores_prepared)
 // clang-format on

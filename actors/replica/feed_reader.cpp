@@ -14,8 +14,9 @@ using protocol::feed_mark;
 
 class stored_vnode final : public protocol::leaderless_source {
 public:
-  stored_vnode(const held_vnode& at, group_commit& commit, uint64_t now_ms, bool uses_periods)
-      : at_(at), commit_(commit), now_ms_(now_ms), uses_periods_(uses_periods) {}
+  stored_vnode(held_vnode& at, group_commit& commit, convergent_keys& convergent, const answer_fn& answer,
+               uint64_t now_ms)
+      : at_(at), commit_(commit), convergent_(convergent), answer_(answer), now_ms_(now_ms) {}
 
   const dot_clock& clock() const override { return at_.node.clock(); }
   const dot_clock& trimmed() const override { return at_.trimmed; }
@@ -40,18 +41,26 @@ public:
   result<protocol::change> change_of(std::string key, std::string_view object) const override {
     auto rule = at_.node.rule();
     auto needs_clock = rule == conflict_rule::crdt && !object.empty() && !protocol::convergent::is_head(object);
-    auto expanded = needs_clock ? at_.node.expanded(object, nullptr, uses_periods_) : std::nullopt;
+    auto expanded = needs_clock ? at_.node.expanded(object, nullptr, convergent_.uses_periods()) : std::nullopt;
     auto state = protocol::change_of_object(std::move(key), rule, expanded ? *expanded : object, now_ms_);
     if (!state || (needs_clock && !expanded))
       return fail(errc::storage_failure, "a stored object does not decode");
     return std::move(*state);
   }
 
+  result<std::optional<std::set<std::string>>> members_changed_by(const dot_clock& writes, std::string head) override {
+    std::optional<std::set<std::string>> members;
+    CREMA_CHECK(convergent_.open_record(at_, std::move(head), answer_,
+                                        [&](const auto& key) { members = key.members_changed_by(writes); }));
+    return members;
+  }
+
 private:
-  const held_vnode& at_;
+  held_vnode& at_;
   group_commit& commit_;
+  convergent_keys& convergent_;
+  const answer_fn& answer_;
   uint64_t now_ms_;
-  bool uses_periods_;
 };
 
 } // namespace
@@ -70,12 +79,12 @@ feed_mark feed_reader::mark_of(vnode_id id, uint64_t known) {
 }
 
 result<std::string> feed_reader::make_page(vnode_id id, std::string_view query, const answer_fn& answer) {
-  CREMA_TRY(const auto* at, vnodes_.complete_owner(id));
+  CREMA_TRY(auto* at, vnodes_.complete_owner(id));
   auto wanted = protocol::page_query::decode(query);
   if (!wanted)
     return fail(errc::invalid_context, "the cursor does not decode");
   CREMA_CHECK(commit_.write_first(answer));
-  stored_vnode source{*at, commit_, env_->wall_ms(), vnodes_.ring().uses_periods()};
+  stored_vnode source{*at, commit_, convergent_, answer, env_->wall_ms()};
   return protocol::read_leaderless_page(source, *wanted).transform([](const auto& page) { return page.encode(); });
 }
 

@@ -92,7 +92,9 @@ class own_partitions {
 public:
   virtual ~own_partitions() = default;
   /// Loads a stored partition at the start. @param logged the dots of its log.
-  virtual void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) = 0;
+  /// @param is_salvaged an operator has just given up records that damage has taken.
+  virtual void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged,
+                    bool is_salvaged) = 0;
   /// Called before the last batch of an orderly stop is written.
   virtual void close() = 0;
   /// True if a request is between two slices. Giving it up may free much memory.

@@ -229,7 +229,8 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   vnodes_.save_record(at);
   commit_.write_now(answer);
   auto outcome = protocol::outcome_of_refill(extent_of(at), extent_of(copy));
-  if (!at.lost.empty() && copy.lost.empty() && !copy.node.clock().covers(at.trimmed))
+  auto takes_older_values = !at.lost.empty() && copy.lost.empty() && !copy.node.clock().covers(at.trimmed);
+  if (takes_older_values)
     report_doubts(*env_, vnodes_.ring(), at.id, older_source, protocol::keys_in_words(at.lost, at.remnants));
   if (!at.lost.empty())
     CREMA_CHECK(forget_lost_writes(at, copy, outcome, answer));
@@ -264,6 +265,8 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
     copy.joined_copies.push_back(source); // Only now: pooling must not end before each copy's keys are here.
   }
   at = std::move(copy);
+  if (takes_older_values)
+    vnodes_.mark_repair(at);
   vnodes_.save_record(at);
   repairs_.erase(at.id);
   ++filled_;

@@ -144,6 +144,7 @@ result<keys_repaired> scrub_reader::repair_keys(const key_repairs& repairs, cons
       done.refused.push_back(i);
     } else if (++done.repaired == 1) { // In one batch with it: a crash may come before the last one is written.
       ++at->remade;
+      vnodes_.mark_repair(*at);
       vnodes_.save_record(*at);
     }
     commit_.write_if_large(answer);

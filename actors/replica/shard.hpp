@@ -204,7 +204,7 @@ private:
   refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_, convergent_};
   refill_source refill_source_{env_, commit_, clock_, vnodes_, convergent_};
   scrub_reader scrub_{env_, commit_, clock_, vnodes_, convergent_};
-  feed_reader feed_{env_, commit_, vnodes_};
+  feed_reader feed_{env_, commit_, vnodes_, convergent_};
   tombstone_gc tombstones_{env_, commit_, clock_, vnodes_, convergent_};
   due_pruner pruner_{env_, commit_, vnodes_};
   shard_parts parts_{env_, commit_, clock_, vnodes_, reads_, convergent_};

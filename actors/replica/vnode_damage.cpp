@@ -1,6 +1,7 @@
 // How the vnodes of a shard go on with what damage has left of them (docs/internals/damage.md).
 #include "actors/replica/doubt_report.hpp"
 #include "actors/replica/vnode_table.hpp"
+#include "protocol/changes/repair_mark.hpp"
 #include "protocol/convergent/object.hpp"
 #include "storage/losses.hpp"
 
@@ -75,6 +76,7 @@ void vnode_table::apply_losses(held_vnode& at) {
   if (at.role == vnode_role::temporary)
     keep_sound_hints(at);
   if (salvages(at.id, at.lost, at.remnants)) {
+    mark_repair(at);
     at.lost = {};
     at.remnants.clear();
   }
@@ -128,7 +130,17 @@ result<bool> vnode_table::forget_lost_writes(held_vnode& at, const dot_clock& ke
   return true;
 }
 
+void vnode_table::mark_repair(held_vnode& at) {
+  if (at.role != vnode_role::owner || !keeps_changes(at.id))
+    return;
+  dot_clock mark;
+  mark.add(protocol::next_repair_mark(self_, at.node.clock()));
+  noting_sink sink{commit_.batch(), at};
+  note_dots(at, at.node.close(mark, sink));
+}
+
 void vnode_table::accept_keys_in_doubt(held_vnode& at) {
+  mark_repair(at);
   report_doubts(*env_, *ring_, at.id, pooled_source, keys_in_words(at.lost));
   at.lost = {};
   at.joined_copies.clear();

@@ -46,12 +46,13 @@ void vnode_table::load(const std::vector<std::pair<vnode_id, dot_clock>>& clocks
       continue;
     }
     if (auto* own = partitions_of(*ring_->find_bucket(id.bucket))) {
-      if (salvages(id, record.losses.records)) {
+      auto is_salvaged = salvages(id, record.losses.records);
+      if (is_salvaged) {
         record.losses.records = {};
         commit_.batch().save_record(id, protocol::encode(record));
       }
       if (record.role != vnode_role::none)
-        own->load(id, record, clock_of(id));
+        own->load(id, record, clock_of(id), is_salvaged);
       continue;
     }
     if (record.role == vnode_role::none) {

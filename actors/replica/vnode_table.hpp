@@ -63,6 +63,9 @@ public:
 
   void save_record(const held_vnode& at);
   void note_dots(held_vnode& at, uint64_t count);
+  /// Tells the consumers of the change feed that keys have changed without a write (protocol/changes/repair_mark.hpp).
+  /// The caller saves the record.
+  void mark_repair(held_vnode& at);
   /// Marks an owner's vnode complete as of this epoch.
   void complete(held_vnode& at, uint64_t epoch);
   /// Clears `after_crash` of the vnodes that have met all other owners. @returns true if a vnode keeps it.

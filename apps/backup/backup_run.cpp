@@ -164,8 +164,10 @@ void backup_run::choose_chain(saved_bucket bucket) {
   }
   bucket.whole = chain.empty();
   const auto* base = bucket.whole ? nullptr : known;
-  if (base != nullptr && number_in(bucket.settings, "keep_changes_s") != 0)
+  if (base != nullptr && number_in(bucket.settings, "keep_changes_s") != 0) {
     bucket.feed = base->feed; // They hold until this run has read the bucket to its end.
+    bucket.bases = base->bases;
+  }
   bucket.in_import = base != nullptr && base->in_import;
   chains_.push_back(std::move(chain));
   point_.buckets.push_back(std::move(bucket));
@@ -268,12 +270,16 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   if (how.by_snapshots && !how.survey && !wait_until_served(nodes_, bucket.name()) &&
       !can_read_some(bucket.name(), how))
     return outcome::unreadable;
-  part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name(), bucket.whole};
+  auto takes_patches =
+      text_in(bucket.settings, "conflict") == "crdt" && number_in(bucket.settings, "keep_changes_s") != 0;
+  part_writer out{archive_.target(), folder_of(point_.number) + "/" + bucket.name(), bucket.whole,
+                  takes_patches ? std::optional{bucket.bases} : std::nullopt};
   auto is_writable = true;
   auto end_part = [&] {
     is_writable = is_writable && out.finish();
     bucket.parts = out.parts();
     bucket.needs = out.needs();
+    bucket.bases = is_writable ? out.bases().value_or(patch_bases{}) : patch_bases{};
     return is_writable = is_writable && (bucket.parts.empty() || save_point());
   };
   bucket_saver saver{nodes_, known, out, order, summary_.errors, [&](uint64_t looked_at) {
@@ -305,7 +311,9 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
     how.drift = how.by_snapshots || follows_cursor ? "" : why_;
     if (follows_cursor)
       bucket.feed.clear();
-    if (sharded || (bucket.has_pages && !how.by_snapshots)) {
+    // The older backups may have the damaged values, under the versions of the repaired ones.
+    auto is_repaired = setback == bucket_saver::setback::data_repaired;
+    if (sharded || is_repaired || (bucket.has_pages && !how.by_snapshots)) {
       bucket = sharded ? std::move(*sharded) : saved_bucket{bucket.settings, true, 0, 0, {}, bucket.partitions};
       bucket.has_pages = how.by_snapshots && saves_pages(bucket);
       chains_[number].clear();
@@ -366,6 +374,8 @@ bool backup_run::read_bucket(size_t number, const method& how, bucket_saver& sav
 
 bool backup_run::discard_parts(saved_bucket& bucket) {
   auto parts = std::exchange(bucket.parts, {});
+  if (!parts.empty())
+    bucket.bases = {};
   if (!save_point())
     return false;
   for (const auto& part : parts)

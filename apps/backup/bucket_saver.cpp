@@ -74,6 +74,7 @@ bool bucket_saver::end_snapshots(snapshot_scan& scan, const result<void>& done) 
     return true;
   setback_ = has_snapshot_ended(done.error()) ? setback::snapshot_ended
              : is_not_allowed(done.error())   ? setback::no_snapshots
+             : tells_of_repair(done.error())  ? setback::data_repaired
                                               : setback::none;
   return fail(done.error().text);
 }

@@ -38,7 +38,7 @@ public:
   /// @param unread gets the members that could not be asked.
   bool save_changes(bucket_scan& scan, std::string& cursor, std::set<std::string>& unread);
   /// Why a try has failed, if another one may succeed.
-  enum class setback : uint8_t { none, snapshot_ended, no_snapshots, cursor_too_old };
+  enum class setback : uint8_t { none, snapshot_ended, no_snapshots, cursor_too_old, data_repaired };
   setback set_back_by() const { return setback_; }
 
   uint64_t keys() const { return keys_; }
@@ -83,6 +83,9 @@ private:
   /// @param names in the order of the backup.
   result<void> save_named(snapshot_scan& scan, const open_snapshot& from, const std::vector<std::string>& names);
   void write_change(protocol::change&& x, std::string version);
+  /// @returns false if the key has to be saved as a whole.
+  bool save_patch(bucket_scan& scan, const protocol::change& x);
+  static bool tells_of_repair(const failure& x);
 
   pipeline& nodes_;
   merged_keys& known_;

@@ -3,12 +3,15 @@
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/feed_client.hpp"
 #include "apps/transfer/import_marker.hpp"
+#include "apps/transfer/staged_collection.hpp"
 #include "base/whole_number.hpp"
+#include "protocol/changes/feed_page.hpp"
 #include "protocol/modes/strong/primary/record_version.hpp"
 #include "protocol/modes/strong/records.hpp"
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <thread>
 #include <utility>
 
@@ -19,6 +22,7 @@ namespace {
 using protocol::change;
 using protocol::strong::is_page_name;
 
+constexpr const char* unknown_version = "changed"; // No key has it, so a later comparison reads the key again.
 constexpr const char* unreadable_records = "the reply to KV.SNAPSHOT cannot be read";
 
 uint32_t number_of_partition(const open_snapshot& x) {
@@ -34,7 +38,43 @@ bool is_saved_before(const std::string& a, const std::string& b) {
   return is_page_name(a) != is_page_name(b) ? is_page_name(a) : a < b;
 }
 
+/// Reads the present state of the named members, and of one more if none of them exists. The key may have another type
+/// by now, or be gone.
+result<member_patch> read_members(bucket_scan& scan, const std::string& key, const std::set<std::string>& names) {
+  constexpr size_t names_per_request = 200;
+  CREMA_TRY(auto head, scan.read(key, {command_words{"TYPE", key}, command_words{"PEXPIRETIME", key}}));
+  CREMA_CHECK(check_transaction(head));
+  if (head[1].integer == -2)
+    return fail("the key is gone");
+  member_patch patch{head[0].text, static_cast<uint64_t>(std::max<int64_t>(head[1].integer, 0))};
+  for (auto some : names | std::views::chunk(names_per_request)) {
+    command_words words{patch.type == "hash" ? "HMGET" : patch.type == "zset" ? "ZMSCORE" : "SMISMEMBER", key};
+    words.append_range(some);
+    CREMA_TRY(auto replies, scan.read(key, {words}));
+    auto& states = replies.front().elements;
+    if (states.size() + 2 != words.size())
+      return fail(replies.front().text);
+    for (size_t i = 0; i < states.size(); ++i) {
+      auto exists = patch.type == "set" ? states[i].integer != 0 : states[i].what != resp_reply::kind::nil;
+      patch.members[words[i + 2]] =
+          !exists ? std::nullopt : std::optional{patch.type == "set" ? "" : std::move(states[i].text)};
+    }
+  }
+  if (none_of(patch.members, [](const auto& x) { return x.second.has_value(); })) {
+    CREMA_TRY(auto page, scan.read(key, {command_words{patch.type.substr(0, 1) + "scan", key, "0", "COUNT", "1"}}));
+    const auto& fields = page.front().elements;
+    if (fields.size() != 2 || fields[1].elements.size() < (patch.type == "set" ? 1U : 2U))
+      return fail("no member was found");
+    patch.members[fields[1].elements[0].text] = patch.type == "set" ? "" : fields[1].elements[1].text;
+  }
+  return patch;
+}
+
 } // namespace
+
+bool bucket_saver::tells_of_repair(const failure& x) {
+  return x.text.contains(protocol::in_words(protocol::feed_loss::repaired));
+}
 
 bool bucket_saver::save_records(const bucket_scan& survey, std::vector<std::string>& places) {
   bucket_ = survey.bucket().name;
@@ -63,7 +103,7 @@ result<void> bucket_saver::save_partition(snapshot_scan& scan, const open_snapsh
       break;
     CREMA_CHECK(scan.keep_open());
   }
-  if (!told && has_place && told.error().text.starts_with("TOOOLD")) {
+  if (!told && has_place && told.error().text.starts_with("TOOOLD") && !tells_of_repair(told.error())) {
     place.clear();
     return save_partition(scan, from, place);
   }
@@ -162,10 +202,23 @@ void bucket_saver::write_change(change&& x, std::string version) {
   out_.write(line); // An error is seen by goes_on().
 }
 
+bool bucket_saver::save_patch(bucket_scan& scan, const change& x) {
+  if (!x.members || !out_.bases())
+    return false;
+  scan.read_from(x.key, x.owner);
+  auto patch = read_members(scan, x.key, *x.members); // The read of the whole key reports a failure that lasts.
+  if (!patch || !out_.bases()->has(x.key, patch->type))
+    return false;
+  do // An error is seen by goes_on().
+    out_.write({.key = x.key, .version = unknown_version, .values = {}, .patch = patch->take_some()});
+  while (!patch->members.empty());
+  ++changed_;
+  return true;
+}
+
 /// The changes are sorted in memory. If they are too many for that, a comparison of all keys costs little more.
 bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set<std::string>& unread) {
   constexpr size_t held_bytes_max = size_t{256} << 20, bytes_per_change = 256;
-  constexpr const char* unknown_version = "changed"; // No key has it, so a later comparison reads the key again.
   using clock = std::chrono::steady_clock;
   bucket_ = scan.bucket().name;
   gaps_ = &scan.gaps();
@@ -173,11 +226,13 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
   size_t held_bytes = 0;
   auto progress_at = clock::now();
   for (uint64_t begun_ms = 0, complete_ms = 0; begun_ms == 0 || complete_ms < begun_ms;) {
-    auto batch = read_feed(nodes_, cursor, {"COUNT", feed_batch_keys, "REACHABLE"});
+    auto batch = read_feed(nodes_, cursor, {"COUNT", feed_batch_keys, "REACHABLE", "MEMBERS"});
     if (held_bytes > held_bytes_max)
       batch = crema::fail(errc::behind, "most of its keys may have changed");
     if (!batch) {
-      setback_ = is_cluster_lost(batch.error()) ? setback::none : setback::cursor_too_old;
+      setback_ = is_cluster_lost(batch.error())   ? setback::none
+                 : tells_of_repair(batch.error()) ? setback::data_repaired
+                                                  : setback::cursor_too_old;
       return fail(batch.error().text);
     }
     cursor = std::move(batch->cursor);
@@ -186,8 +241,13 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
     unread.merge(batch->unread);
     for (auto& x : batch->changes) {
       auto [place, is_new] = changes.try_emplace({order_.partition_of(x.key), x.key});
-      held_bytes += x.bytes() + (is_new ? bytes_per_change : 0) - place->second.bytes();
-      place->second = std::move(x);
+      auto& earlier = place->second;
+      held_bytes += x.bytes() + (is_new ? bytes_per_change : 0) - (x.members && earlier.members ? 0 : earlier.bytes());
+      if (x.members && earlier.members)
+        earlier.members->merge(*x.members);
+      if (x.members && !is_new)
+        x.members = std::move(earlier.members);
+      earlier = std::move(x);
     }
     if (!nodes_.pace(batch->changes.size()))
       return lost_nodes();
@@ -204,7 +264,7 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
   for (auto& [place, x] : changes) {
     if (x.what != change::kind::large) {
       write_change(std::move(x), unknown_version);
-    } else {
+    } else if (!save_patch(scan, x)) {
       page_ = {{x.key, unknown_version, true, true}};
       written_ = 0;
       scan.read_from(x.key, x.owner);

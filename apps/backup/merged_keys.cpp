@@ -1,6 +1,7 @@
 #include "apps/backup/merged_keys.hpp"
 
 #include "apps/backup/part_writer.hpp"
+#include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -115,20 +116,77 @@ std::optional<saved_key> merged_keys::next() {
   return line ? std::optional{std::move(*line)} : std::nullopt;
 }
 
-std::optional<saved_key> merged_keys::next_line() {
+std::optional<saved_key> merged_keys::take_line() {
   if (!std::exchange(has_begun_, true))
     for (size_t i = 0; i < sources_.size(); ++i)
       advance(i);
-  while (!heap_.empty() && error_.empty()) {
-    auto first = take_first();
-    auto found = std::exchange(sources_[first].head, {});
-    while (!heap_.empty() && sources_[heap_.front()].head.key == found.key)
-      advance(take_first());
-    advance(first); // Only now, because its next line may be another part of the same key.
-    if (error_.empty() && (!found.gone() || content_ == content::changes))
+  if (heap_.empty() || !error_.empty())
+    return std::nullopt;
+  auto first = take_first();
+  auto found = std::exchange(sources_[first].head, {});
+  while (!found.patch && has_line_of(found.key))
+    advance(take_first());
+  advance(first); // Only now, because its next line may be another part of the same key.
+  return error_.empty() ? std::optional{std::move(found)} : std::nullopt;
+}
+
+std::optional<saved_key> merged_keys::next_line() {
+  while (error_.empty()) {
+    auto is_patched = patched_.has_value();
+    auto found = is_patched ? next_patched_line() : take_line();
+    if (!found || !error_.empty())
+      break;
+    if (found->patch && !is_patched)
+      gather_patches(std::move(*found));
+    else if (!found->gone() || content_ == content::changes)
       return found;
   }
   return std::nullopt;
+}
+
+/// The base of a patch can lie before the chain, if only the changes of its backups are joined.
+void merged_keys::gather_patches(saved_key newest) {
+  auto& x = patched_.emplace(std::move(newest));
+  auto& patch = *x.changes.patch;
+  while (!x.base && has_line_of(x.changes.key) && error_.empty())
+    if (auto older = take_line(); older && older->patch && older->patch->type == patch.type)
+      patch.members.merge(older->patch->members);
+    else
+      x.base = std::move(older);
+  x.has_base = x.base.has_value();
+  if (error_.empty() && (x.base ? !x.base->part || x.base->part->type != patch.type : content_ != content::changes))
+    error_ =
+        "the older backups lack the collection " + config::quoted(x.changes.key) + ", of which a later one has changes";
+}
+
+/// The parts of the base come first, without the members of the patch.
+saved_key merged_keys::next_patched_line() {
+  auto& x = *patched_;
+  auto& patch = *x.changes.patch;
+  saved_key line{x.changes.key, x.changes.version, {}};
+  collection_part part{patch.type, x.parts + 1, false, false, patch.expires_at};
+  while (x.base && part.commands.empty()) {
+    auto base = std::exchange(x.base, std::nullopt).value().part.value_or(collection_part{});
+    if (!base.last && has_line_of(line.key))
+      x.base = take_line();
+    if (!base.last && !x.base && error_.empty())
+      error_ = "an older backup has only a part of the collection " + config::quoted(line.key);
+    patch.remove_from(base);
+    part.commands = std::move(base.commands);
+  }
+  if (!x.has_base)
+    line.patch = patch.take_some();
+  while (x.has_base && part.commands.empty() && !patch.members.empty())
+    if (auto words = patch.take_some().command(); !words.empty())
+      part.commands.push_back(std::move(words));
+  part.last = !x.base && patch.members.empty();
+  auto has_ended = part.last;
+  ++x.parts;
+  if (x.has_base)
+    line.part = std::move(part);
+  if (has_ended)
+    patched_.reset();
+  return line;
 }
 
 result<uint64_t> count_saved_keys(backup_target& target, const bucket_chain& chain, const key_order& order) {

@@ -55,7 +55,13 @@ private:
     bool has_only_key = false; ///< The head is a long line, which is read in its turn so that only one is in memory.
     uint32_t section = 0;      ///< Of the head.
   };
+  /// The newest line of the next key, or its next part. The lines that a patch builds on follow it.
+  std::optional<saved_key> take_line();
+  bool has_line_of(const std::string& key) const { return !heap_.empty() && sources_[heap_.front()].head.key == key; }
+  /// As take_line(), with the patches applied and without the keys that are gone, unless those are wanted.
   std::optional<saved_key> next_line();
+  void gather_patches(saved_key newest);
+  saved_key next_patched_line();
   /// For a heap with the first key on top, and of equal ones the newest.
   bool is_later(size_t a, size_t b) const;
   /// Puts the source back into the heap, unless it has ended.
@@ -71,6 +77,14 @@ private:
   bool has_begun_ = false;
   std::unique_ptr<page_spool> pages_ = std::make_unique<page_spool>();
   std::unique_ptr<paged_key> unfinished_;
+  /// A key with patches, while its lines are given.
+  struct patched_key {
+    saved_key changes;
+    bool has_base = false;
+    std::optional<saved_key> base{}; ///< The next part of the base.
+    uint64_t parts = 0;              ///< Given so far.
+  };
+  std::optional<patched_key> patched_;
   std::vector<source> sources_; ///< Oldest first.
   std::vector<size_t> heap_;    ///< Of sources that have a head.
   std::string error_;

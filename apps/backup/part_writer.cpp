@@ -26,13 +26,29 @@ bool part_writer::write(const saved_key& x) {
     if (!open_->keys.create(target_, name + ".keys.zst") || !open_->values.create(target_, name + ".values.zst"))
       return fail(*open_);
   }
+  auto is_listed = x.patch && std::exchange(patched_key_, x.key) == x.key;
   auto good = (!x.begins_key() || list_unfinished_key()) && open_->values.write(to_line(x)) &&
-              (!x.ends_key() || open_->keys.write(to_line({x.key, x.version, {}})));
+              (!x.ends_key() || is_listed || open_->keys.write(to_line({x.key, x.version, {}})));
   unfinished_key_ = x.ends_key() ? "" : x.key;
   using feature = saved_bucket::feature;
   if (x.part)
     needs_ = std::max(needs_, x.part->earliest_deadline() != 0 ? feature::field_deadlines : feature::collections);
+  if (x.patch)
+    needs_ = feature::patches;
+  else if (bases_)
+    update_bases(x);
   return good || fail(*open_);
+}
+
+/// A collection that is read in one request is cheap to save again.
+void part_writer::update_bases(const saved_key& x) {
+  if (x.begins_key()) {
+    bases_->remove(x.key);
+    collection_bytes_ = 0;
+  }
+  collection_bytes_ += x.part ? x.part->bytes() : 0;
+  if (x.part && x.part->last && x.part->number > 1)
+    bases_->add(x.key, x.part->type, collection_bytes_);
 }
 
 /// Lists a collection that was cut off under a version that no key has. The next backup then saves it again, or

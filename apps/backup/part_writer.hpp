@@ -17,8 +17,9 @@ constexpr const char* unfinished_version = "unfinished";
 class part_writer {
 public:
   /// @param name what the names of files begin with: "0003/carts". @param is_whole as in saved_bucket.
-  part_writer(backup_target& target, std::string name, bool is_whole)
-      : target_(target), name_(std::move(name)), is_whole_(is_whole) {}
+  /// @param bases if given, they follow the lines that are written.
+  part_writer(backup_target& target, std::string name, bool is_whole, std::optional<patch_bases> bases = {})
+      : target_(target), name_(std::move(name)), is_whole_(is_whole), bases_(std::move(bases)) {}
 
   /// In the order of keys. @returns false, and error() says why; so do the others.
   bool write(const saved_key& x);
@@ -29,6 +30,7 @@ public:
 
   const std::vector<saved_part>& parts() const { return parts_; }
   saved_bucket::feature needs() const { return needs_; }
+  const std::optional<patch_bases>& bases() const { return bases_; }
   /// Of all parts.
   uint64_t bytes() const;
   const std::string& error() const { return error_; }
@@ -43,13 +45,17 @@ private:
   };
   bool fail(const open_part& x);
   bool list_unfinished_key();
+  void update_bases(const saved_key& x);
 
   backup_target& target_;
   std::string name_, error_;
   bool is_whole_;
+  std::optional<patch_bases> bases_;
+  uint64_t collection_bytes_ = 0; ///< Of the last key.
   std::unique_ptr<open_part> open_;
   std::vector<saved_part> parts_;
-  std::string unfinished_key_; ///< The collection whose last line is still to come; empty: none.
+  std::string unfinished_key_;             ///< The collection whose last line is still to come; empty: none.
+  std::optional<std::string> patched_key_; ///< The last key with a patch, whose further lines are not listed again.
   saved_bucket::feature needs_ = saved_bucket::feature::strings;
 };
 

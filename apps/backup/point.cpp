@@ -21,6 +21,7 @@ constexpr uint64_t format_of_backups = 1;
 /// over such a backup, and restore an older one.
 constexpr const char* collections_marker = "support for collections in this release";
 constexpr const char* deadlines_marker = "support for expiring hash fields in this release";
+constexpr const char* patches_marker = "support for the changed members of collections in this release";
 /// Older releases would merge the backups of such a bucket in the wrong order.
 constexpr const char* partitions_marker = "support for buckets that were sharded later in this release";
 constexpr const char* pages_marker = "support for the pages of collections in this release";
@@ -64,6 +65,9 @@ saved_bucket bucket_in(const json& tree) {
   x.in_import = flag_in(tree, "in_import");
   x.feed = config::texts_in(tree, "feed");
   x.is_estimated = flag_in(tree, "estimated");
+  if (const auto& bases = config::field_in(tree, "patch_bases"); bases.is_object())
+    for (const auto& [id, size] : bases.items())
+      x.bases.bytes[id] = size.is_number_unsigned() ? size.get<uint64_t>() : 0;
   x.keys = number_in(tree, "keys");
   x.missing = number_in(tree, "missing");
   x.partitions = number_in(tree, "partitions");
@@ -73,6 +77,8 @@ saved_bucket bucket_in(const json& tree) {
       x.needs = saved_bucket::feature::collections;
     else if (file_in(part, "keys").name == deadlines_marker)
       x.needs = saved_bucket::feature::field_deadlines;
+    else if (file_in(part, "keys").name == patches_marker)
+      x.needs = saved_bucket::feature::patches;
     else if (file_in(part, "keys").name == pages_marker)
       x.has_pages = true;
     else if (file_in(part, "keys").name != partitions_marker)
@@ -192,8 +198,8 @@ std::string to_text(const backup_point& x) {
   auto buckets = json::array();
   for (const auto& b : x.buckets) {
     auto parts = json::array();
-    auto marker =
-        json_of({b.needs == saved_bucket::feature::collections ? collections_marker : deadlines_marker, 0, ""});
+    constexpr std::array markers{"", collections_marker, deadlines_marker, patches_marker};
+    auto marker = json_of({markers.at(static_cast<size_t>(b.needs)), 0, ""});
     if (b.needs != saved_bucket::feature::strings)
       parts.push_back({{"keys", marker}, {"values", marker}});
     if (auto other_order = json_of({partitions_marker, 0, ""}); b.partitions != 0 && !b.whole)
@@ -211,6 +217,8 @@ std::string to_text(const backup_point& x) {
       buckets.back()["partitions"] = b.partitions;
     if (!b.feed.empty())
       buckets.back()["feed"] = b.feed;
+    if (!b.bases.bytes.empty())
+      buckets.back()["patch_bases"] = b.bases.bytes;
     if (b.is_estimated)
       buckets.back()["estimated"] = true;
     if (b.in_import)

@@ -1,6 +1,7 @@
 // A backup: the cluster as it was at one moment, or as far as it got. Says which files it is made of.
 #pragma once
 
+#include "apps/backup/member_patch.hpp"
 #include "apps/backup/packed_file.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/coverage.hpp"
@@ -32,7 +33,7 @@ struct saved_bucket {
   std::vector<saved_part> parts;
   uint64_t partitions = 0; ///< Set if it was sharded while it ran, and has fewer partitions than the cluster.
   /// The newest feature that its own parts use.
-  enum class feature : uint8_t { strings, collections, field_deadlines };
+  enum class feature : uint8_t { strings, collections, field_deadlines, patches };
   feature needs = feature::strings;
   /// With a gap, the keys that could not be read are as the backup before has them, or not there.
   coverage covered{};
@@ -43,6 +44,7 @@ struct saved_bucket {
   /// partition. An empty one makes that run compare all keys.
   std::vector<std::string> feed{};
   bool is_estimated = false; ///< `keys` is the cluster's estimate.
+  patch_bases bases{};       ///< Only a crdt bucket with a change feed has any.
 
   /// True if a key that the backup lacks may have existed when it began.
   bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }

@@ -29,7 +29,8 @@ result<void> join_chain(archive& backups, const backup_point& point, uint64_t ba
   while (auto x = all.next()) {
     if (interrupted())
       return fail("interrupted");
-    if (drops_expired && has_expired_by(*x, point.begun_ms))
+    auto is_base = x->part && bucket.bases.has(x->key, x->part->type); // A later backup may have its renewal.
+    if (drops_expired && !is_base && has_expired_by(*x, point.begun_ms))
       continue;
     if (!out.write(*x) || (out.is_long() && !out.finish()))
       return fail(out.error());

@@ -35,6 +35,8 @@ std::string to_line(const saved_key& x) {
     line["version"] = x.version;
   if (x.part)
     put_part(line, *x.part);
+  else if (x.patch)
+    put_patch(line, *x.patch);
   else if (!x.record.empty())
     line["record_base64"] = gateway::http::to_base64(x.record);
   else if (x.values.size() == 1)
@@ -67,6 +69,10 @@ std::optional<saved_key> saved_key_in(std::string_view line) {
     if (!part)
       return std::nullopt;
     x.part = std::move(*part);
+  }
+  if (tree.contains("members")) {
+    x.patch = patch_in(tree);
+    whole = whole && x.patch;
   }
   if (tree.contains("record_base64")) {
     x.record = gateway::http::get_bytes(tree, "record").value_or("");

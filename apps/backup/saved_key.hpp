@@ -10,9 +10,13 @@
 // the number of its partition. A later backup then has only the pages that have changed.
 //
 //   {"key": "d", "version": "3-18", "record_base64": "..."}
+//
+// A large crdt collection that has changed a little is saved as a patch (member_patch.hpp).
+//
+//   {"key": "e", "version": "changed", "type": "hash", "members": [["milk", "2"], ["tea"]]}
 #pragma once
 
-#include "apps/transfer/collection_part.hpp"
+#include "apps/backup/member_patch.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -33,6 +37,7 @@ struct saved_key {
   std::vector<saved_value> values;       ///< Newest first; none in a list of keys.
   std::optional<collection_part> part{}; ///< In place of values.
   std::string record{};                  ///< Likewise: a head or a page.
+  std::optional<member_patch> patch{};   ///< Likewise. A long one takes several lines.
 
   bool gone() const { return version.empty(); }
   bool begins_key() const { return !part || part->number == 1; }

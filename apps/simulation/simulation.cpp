@@ -326,12 +326,9 @@ private:
     scrubs_.cancel();
     size_t damaged = 0;
     checks_.check([&](const evidence&, const model& m, findings&) { damaged = damage_some(world_, m, damages_); });
-    if (!scrubs_.repair(damaged))
+    if (!scrubs_.repair(damaged) || !settling_.converged()) // The marks of the repairs spread like writes.
       return;
-    checks_.check([this](const evidence& e, const model& m, findings& out) {
-      check_convergence(e, m, checks_.all_stores(), world_.wall_ms(0), out);
-      checks_.stores(e, m, out);
-    });
+    checks_.check([this](const evidence& e, const model& m, findings& out) { checks_.stores(e, m, out); });
     if (world_.violations().empty())
       scrubs_.restore(damage_strong_partitions(world_, damages_));
   }

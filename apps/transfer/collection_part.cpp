@@ -13,22 +13,6 @@ namespace crema::cli {
 
 namespace {
 
-result<command_words> command_in(const nlohmann::json& list) {
-  if (!list.is_array() || list.empty())
-    return fail("a command is not a list of words");
-  command_words words;
-  for (const auto& word : list) {
-    const auto* encoded = word.is_object() && word.size() == 1 ? &config::field_in(word, "base64") : nullptr;
-    auto bytes = word.is_string()                             ? std::optional{word.get<std::string>()}
-                 : encoded != nullptr && encoded->is_string() ? gateway::http::from_base64(encoded->get<std::string>())
-                                                              : std::nullopt;
-    if (!bytes)
-      return fail(R"(a word of a command is neither text nor {"base64": "..."})");
-    words.push_back(std::move(*bytes));
-  }
-  return words;
-}
-
 result<uint64_t> positive_field(const nlohmann::json& line, const char* name, uint64_t if_absent) {
   if (!line.contains(name))
     return if_absent;
@@ -105,6 +89,22 @@ void put_part(nlohmann::ordered_json& line, const collection_part& x) {
   }
 }
 
+result<command_words> words_in(const nlohmann::json& list) {
+  if (!list.is_array() || list.empty())
+    return fail("a command is not a list of words");
+  command_words words;
+  for (const auto& word : list) {
+    const auto* encoded = word.is_object() && word.size() == 1 ? &config::field_in(word, "base64") : nullptr;
+    auto bytes = word.is_string()                             ? std::optional{word.get<std::string>()}
+                 : encoded != nullptr && encoded->is_string() ? gateway::http::from_base64(encoded->get<std::string>())
+                                                              : std::nullopt;
+    if (!bytes)
+      return fail(R"(a word of a command is neither text nor {"base64": "..."})");
+    words.push_back(std::move(*bytes));
+  }
+  return words;
+}
+
 result<collection_part> part_in(const nlohmann::json& line) {
   collection_part x{config::text_in(line, "type")};
   CREMA_TRY(x.number, positive_field(line, "part", 1));
@@ -117,7 +117,7 @@ result<collection_part> part_in(const nlohmann::json& line) {
   if (!commands.is_array() || (commands.empty() && x.number == 1))
     return fail("commands is not a list of commands");
   for (const auto& command : commands) {
-    CREMA_TRY(auto words, command_in(command));
+    CREMA_TRY(auto words, words_in(command));
     if (x.type.empty() || type_built_by(words) != x.type)
       return fail(config::quoted(words.front().substr(0, 64)) + " with " + std::to_string(words.size() - 1) +
                   " arguments does not build the type " + config::quoted(x.type.substr(0, 64)));

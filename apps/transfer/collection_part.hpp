@@ -41,6 +41,8 @@ constexpr size_t transaction_weight_max = size_t{1} << 20;
 /// The size of a command as a transaction counts it, with an overhead for each word.
 size_t weight_of(const command_words& command);
 
+/// The words of a JSON list that is not empty.
+result<command_words> words_in(const nlohmann::json& list);
 void put_part(nlohmann::ordered_json& line, const collection_part& x);
 /// Accepts only the commands that an export of the part's type can contain.
 result<collection_part> part_in(const nlohmann::json& line);

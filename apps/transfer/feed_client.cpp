@@ -21,7 +21,12 @@ std::optional<change> change_in(std::vector<resp_reply>& fields) {
   if (fields.size() < 2)
     return std::nullopt;
   change x{change::kind::string, std::move(fields[1].text)};
-  if (is("gone", 2) || is("large", 3)) {
+  if (is("large", 4)) {
+    x.members.emplace();
+    for (auto& name : fields[3].elements)
+      x.members->insert(std::move(name.text));
+  }
+  if (is("gone", 2) || is("large", 3) || x.members) {
     x.what = fields.size() == 2 ? change::kind::gone : change::kind::large;
     x.owner = fields.size() == 2 ? "" : std::move(fields[2].text);
     return x;

@@ -54,6 +54,7 @@ result<change_poll> change_poll::begin(const environment& env, const protocol::b
       partition.complete_ms = 0;
   x.pattern_ = std::move(wanted.pattern);
   x.count_ = std::min(wanted.count, protocol::feed_query::count_max);
+  x.names_members_ = wanted.members;
   x.is_unfiltered_ = wanted.unfiltered;
   x.begins_now_ = wanted.cursor == "$";
   if (wanted.block_ms && wanted.count > 0)
@@ -63,22 +64,14 @@ result<change_poll> change_poll::begin(const environment& env, const protocol::b
 }
 
 protocol::feed_query change_poll::next_query(const environment& env) {
-  return {std::move(told.cursor), std::exchange(begins_now_, false), count_, env.cluster_ms()};
-}
-
-std::string change_poll::denial_of(const acl::user& who, const protocol::bucket& bucket) const {
-  auto prefix = std::string_view{pattern_}.substr(0, pattern_.find_first_of("*?[\\"));
-  if (!is_unfiltered_ || acl::may_read_all_keys(who, bucket, prefix, *find_command("kv.changes")))
-    return {};
-  return "this user may not read all keys that begin as the pattern does, so the copy could lack keys";
+  return {std::move(told.cursor), std::exchange(begins_now_, false), count_, env.cluster_ms(), names_members_};
 }
 
 change_poll::next change_poll::take(protocol::feed_result found, const environment& env, const acl::user& who,
                                     const protocol::bucket& bucket) {
   told = std::move(found);
-  auto may_read = [&, by = find_command("kv.changes")](std::string_view key) {
-    return acl::may_read_key(who, bucket, key, by);
-  };
+  const auto* by = find_command("kv.changes");
+  auto may_read = [&](std::string_view key) { return acl::may_read_key(who, bucket, key, by); };
   auto has_matched = within_work_limit([&](work_meter& meter) {
     std::erase_if(told.changes, [&](const protocol::change& x) {
       return x.what != protocol::change::kind::flush &&
@@ -89,6 +82,11 @@ change_poll::next change_poll::take(protocol::feed_result found, const environme
     told.failed = feed_is_off(*now);
   if (!has_matched)
     told.failed = failure{errc::too_big, "the pattern takes too long to match: use a shorter one, or a lower count"};
+  if (is_unfiltered_ &&
+      !acl::may_read_all_keys(who, bucket, std::string_view{pattern_}.substr(0, pattern_.find_first_of("*?[\\")), *by))
+    told.failed =
+        failure{errc::not_allowed,
+                "this user may not read all keys that begin as the pattern does, so the copy could lack keys"};
   if (told.failed || !told.changes.empty() || env.steady_us() >= until_us_ || env.sends_clients_away())
     return next::answer;
   pauses_ += told.reached == protocol::feed_result::state::more ? 0 : 1;

@@ -20,6 +20,7 @@ public:
     std::optional<uint64_t> block_ms{}; ///< 0: without a limit.
     bool reachable = false;
     bool unfiltered = false; ///< The call fails if the user may not read all keys that can fit the pattern.
+    bool members = false;    ///< See protocol::change::members.
   };
   /// Fails with errc::behind if the cursor is too old. The texts have no error code, here and in `failed`.
   static result<change_poll> begin(const environment& env, const protocol::bucket& bucket, options wanted);
@@ -29,9 +30,6 @@ public:
   /// @param who with its present rights.
   next take(protocol::feed_result found, const environment& env, const acl::user& who, const protocol::bucket& bucket);
 
-  /// Why the call is refused to this user although it may run the command. Empty: it is not.
-  std::string denial_of(const acl::user& who, const protocol::bucket& bucket) const;
-
   /// The answer, once take() has asked for it.
   protocol::feed_result told;
 
@@ -39,7 +37,7 @@ private:
   uint64_t pauses_ = 0;
   std::string pattern_;
   uint64_t count_ = 0, until_us_ = 0;
-  bool begins_now_ = false, is_unfiltered_ = false;
+  bool begins_now_ = false, is_unfiltered_ = false, names_members_ = false;
 };
 
 /// A reply whose `feed` is the result.

@@ -20,6 +20,8 @@ result<change_poll::options> parse_options(const call& c) {
       wanted.reachable = true;
     } else if (option == "UNFILTERED") {
       wanted.unfiltered = true;
+    } else if (option == "MEMBERS") {
+      wanted.members = true;
     } else if (option == "MATCH" && in.more()) {
       wanted.pattern = in.next();
     } else if ((option == "COUNT" || option == "BLOCK") && in.more()) {
@@ -53,8 +55,13 @@ void write_change(writer& out, const change& x) {
   } else if (x.what == change::kind::gone) {
     write_head(out, 2, "gone", x);
   } else if (x.what == change::kind::large) {
-    write_head(out, 3, "large", x);
+    write_head(out, x.members ? 4 : 3, "large", x);
     x.owner.empty() ? out.null() : out.bulk(x.owner);
+    if (x.members) {
+      out.array(x.members->size());
+      for (const auto& name : *x.members)
+        out.bulk(name);
+    }
   } else if (x.what == change::kind::collection) {
     write_head(out, 4, commands::type_name(x.type), x);
     out.array(x.commands.size());
@@ -109,10 +116,7 @@ struct polling {
       return fail("NOPERM the user of this connection has been removed");
     const argument_views args{"kv.changes", "0"};
     auto verdict = acl::judge(*who, *find_command(args), args, *bucket);
-    if (verdict.why != acl::denial::none)
-      return fail(acl::in_words(verdict));
-    auto denial = poll.denial_of(*who, *bucket);
-    return denial.empty() ? result<acl::user_ptr>{who} : fail("NOPERM " + denial);
+    return verdict.why == acl::denial::none ? result<acl::user_ptr>{who} : fail(acl::in_words(verdict));
   }
 
   bool operator()(completion& done) {

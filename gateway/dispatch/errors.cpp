@@ -29,6 +29,8 @@ std::string error_line(const failure& failed) {
     return failed.text.empty() ? "ERR invalid context" : "ERR invalid context: " + cause;
   case errc::unseen:
     return "CAUSALWAIT " + cause;
+  case errc::not_allowed:
+    return "NOPERM " + cause;
   case errc::moved:
     return "TRYAGAIN " + cause;
   case errc::no_space:

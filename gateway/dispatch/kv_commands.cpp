@@ -325,7 +325,7 @@ void add_kv_commands(command_table& table) {
   // clang-format off
   table.add("kv", "keyspace", {
     {"kv.changes", -2, readonly | barrier | blocking, {}, run_kv_changes, "0.6.0",
-     "Read the change feed of the bucket: cursor|0|$ [MATCH p] [COUNT n] [BLOCK ms] [REACHABLE] [UNFILTERED]"},
+     "Read the change feed of the bucket: cursor|0|$ [MATCH p] [COUNT n] [BLOCK ms] [REACHABLE] [UNFILTERED] [MEMBERS]"},
     {"kv.del", -2, write | quorum_only | explainable, key(1, modify), run_kv_del, "0.1.0",
      "Delete a key [CONTEXT c] [W n] [PW n] [R n] [PR n]"},
     {"kv.explain", -2, readonly | explains | has_secrets, key(1, read_value), run_kv_explain, "0.1.0",

@@ -33,6 +33,11 @@ ordered_json json_of(const change& x) {
     item[x.what == change::kind::gone ? "gone" : "large"] = true;
   if (!x.owner.empty())
     item["owner"] = x.owner;
+  if (x.members) {
+    auto& names = item["members"] = ordered_json::array();
+    for (const auto& name : *x.members)
+      names.push_back(json_of_word(name));
+  }
   for (const auto& value : x.values)
     put_value(x.values.size() == 1 ? item : item["siblings"].emplace_back(), value);
   if (x.what != change::kind::collection)
@@ -76,6 +81,10 @@ result<change_poll::options> options_in(const target& where) {
     auto wrong = [given = name + "=" + value.substr(0, 64)](const char* allowed) {
       return fail(given + " (allowed: " + allowed + ")");
     };
+    auto* flag = name == "reachable"    ? &wanted.reachable
+                 : name == "unfiltered" ? &wanted.unfiltered
+                 : name == "members"    ? &wanted.members
+                                        : nullptr;
     if (name == "cursor")
       wanted.cursor = value;
     else if (name == "match")
@@ -88,15 +97,13 @@ result<change_poll::options> options_in(const target& where) {
       return wrong("a number from 0 to 300000");
     else if (name == "wait_ms")
       wanted.block_ms = *number != 0 ? number : std::nullopt;
-    else if ((name == "reachable" || name == "unfiltered") && value != "true" && value != "false")
+    else if (flag != nullptr && value != "true" && value != "false")
       return wrong("true, false");
-    else if (name == "reachable")
-      wanted.reachable = value == "true";
-    else if (name == "unfiltered")
-      wanted.unfiltered = value == "true";
+    else if (flag != nullptr)
+      *flag = value == "true";
     else
       return fail("unknown parameter '" + name.substr(0, 64) +
-                  "' (allowed: cursor, match, limit, wait_ms, reachable, unfiltered)");
+                  "' (allowed: cursor, match, limit, wait_ms, reachable, unfiltered, members)");
   }
   return wanted;
 }
@@ -127,8 +134,6 @@ struct data_service::changes : std::enable_shared_from_this<changes> {
     auto user = present_user(service.env_, *who);
     if (auto denied = may_follow(*user, bucket))
       return to->answer(refuse(to->asked(), *denied));
-    if (auto denial = poll.denial_of(*user, bucket); !denial.empty())
-      return to->answer(refuse(to->asked(), make_problem("not_allowed", denial)));
     auto next = poll.take(std::move(found), service.env_, *user, bucket);
     if (poll.told.failed)
       return to->answer(refuse(to->asked(), problem_of_feed(*poll.told.failed)));

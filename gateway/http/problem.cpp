@@ -76,6 +76,8 @@ problem problem_of(const failure& failed, bool write) {
   case errc::no_quorum:
   case errc::incomplete:
     return make_problem("no_quorum", std::move(message));
+  case errc::not_allowed:
+    return make_problem("not_allowed", std::move(message));
   case errc::busy:
     return make_problem("busy", std::move(message));
   case errc::too_big:

@@ -70,6 +70,9 @@ size_t change::bytes() const {
   for (const auto& words : commands)
     for (const auto& word : words)
       sum += word.size() + 1;
+  if (members)
+    for (const auto& name : *members)
+      sum += name.size() + 1;
   return sum;
 }
 

@@ -7,6 +7,7 @@
 #include "protocol/data/object.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,8 @@ struct change {
   std::vector<value> values{};                 ///< string: the siblings, newest first.
   std::vector<commands::arguments> commands{}; ///< collection: as from commands::export_collection().
   std::string owner{};                         ///< large, in a leaderless bucket: a member that has this state.
+  /// large, in a crdt bucket: only these members and the expiry have changed since the key was last given.
+  std::optional<std::set<std::string>> members{};
 
   size_t bytes() const;
 };

@@ -33,8 +33,8 @@ failure too_old(feed_loss why) {
 }
 
 feed_call::feed_call(feed_query query, bool is_strong)
-    : is_strong_(is_strong), begins_now_(query.begins_now), keys_left_(query.count),
-      parts_(query.cursor.partitions.size()) {
+    : is_strong_(is_strong), begins_now_(query.begins_now), names_members_(query.names_members),
+      keys_left_(query.count), parts_(query.cursor.partitions.size()) {
   result_.cursor = std::move(query.cursor);
   result_.now_ms = query.now_ms;
 }
@@ -80,10 +80,10 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
   auto& place = result_.cursor.partitions[index].dots;
   auto size = [](const auto& source) { return source.mark.clock->size(); };
   std::stable_sort(x.sources.begin(), x.sources.end(), [&](const auto& a, const auto& b) { return size(a) > size(b); });
-  auto is_intact = true;
+  auto loss = feed_loss::none;
   for (const auto& answer : survey.answers) {
     x.goal.join(*answer.mark.clock);
-    is_intact = take_closed(place, answer.mark.closed) && is_intact;
+    loss = std::max(loss, take_closed(place, answer.mark.closed));
   }
   if (survey.unread.size() >= survey.write_quorum && !result_.cursor.is_reachable)
     x.cause = joined(survey.unread) + " cannot be asked, and may have acknowledged writes alone";
@@ -91,8 +91,10 @@ void feed_call::survey_owners(size_t index, const partition_survey& survey) {
     place.have = *x.sources.front().mark.clock;
     x.has_place = !survey.is_cut_off || x.cause.empty(); // The others may have trimmed what this node has missed.
   }
-  if (!is_intact || (survey.unread.empty() && !x.goal.covers(place.seen()) && !planted(bug::feed_ignores_lost_write)))
-    result_.failed = too_old(feed_loss::lost_write);
+  if (survey.unread.empty() && !x.goal.covers(place.seen()) && !planted(bug::feed_ignores_lost_write))
+    loss = feed_loss::lost_write;
+  if (loss != feed_loss::none && result_.cursor.is_placed)
+    result_.failed = too_old(loss);
   if (result_.cursor.is_placed && keys_left_ == 0) { // The consumer may have read a large key at any of them.
     for (const auto& source : x.sources)
       place.doubtful.join(*source.mark.clock);
@@ -140,8 +142,9 @@ std::vector<feed_call::page_order> feed_call::next_round() {
   }
   orders.reserve(chosen.size());
   for (auto [i, keys] : chosen)
-    orders.push_back({i, parts_[i].sources.front().node,
-                      page_query{cursor.partitions[i], keys, bytes_left_ / chosen.size(), lists[i]}.encode()});
+    orders.push_back(
+        {i, parts_[i].sources.front().node,
+         page_query{cursor.partitions[i], keys, bytes_left_ / chosen.size(), lists[i], names_members_}.encode()});
   return orders;
 }
 

@@ -21,6 +21,7 @@ struct feed_query {
   bool begins_now = false;      ///< The cursor is new, and has no listing.
   uint64_t count = usual_count; ///< About so many keys are examined.
   uint64_t now_ms = 0;          ///< The cluster's time before the call.
+  bool names_members = false;   ///< See change::members.
 };
 
 struct feed_result {
@@ -91,7 +92,7 @@ private:
   /// A partition that keeps a new cursor from getting its places, if there is one.
   const part* unplaced_part() const;
 
-  bool is_strong_, begins_now_, is_flushed_ = false;
+  bool is_strong_, begins_now_, names_members_, is_flushed_ = false;
   uint64_t keys_left_, bytes_left_ = bytes_max();
   size_t rounds_ = 0;
   std::vector<part> parts_;

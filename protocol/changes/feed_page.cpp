@@ -49,6 +49,10 @@ void write_change(byte_writer& out, const change& x) {
     for (const auto& word : words)
       out.bytes(word);
   }
+  out.varint(x.members ? x.members->size() + 1 : 0);
+  if (x.members)
+    for (const auto& name : *x.members)
+      out.bytes(name);
 }
 
 change read_change(byte_reader& in) {
@@ -61,6 +65,9 @@ change read_change(byte_reader& in) {
     for (auto size = in.varint(); size > 0 && in.ok(); --size)
       words.emplace_back(in.bytes());
   }
+  if (auto count = in.varint(); count > 0)
+    for (x.members.emplace(); count > 1 && in.ok(); --count)
+      x.members->emplace(in.bytes());
   if (x.values.empty() == (x.what == change::kind::string))
     in.fail();
   return x;
@@ -112,20 +119,22 @@ std::string page_query::encode() const {
   out.varint(keys_max);
   out.varint(bytes_max);
   out.u8(lists ? 1 : 0);
+  out.u8(names_members ? 1 : 0);
   return bytes;
 }
 
 std::optional<page_query> page_query::decode(std::string_view bytes) {
   byte_reader in{bytes};
   page_query x{read_partition(in), std::clamp<uint64_t>(in.varint(), 1, keys_limit()),
-               std::clamp<uint64_t>(in.varint(), 1, bytes_limit()), in.u8() != 0};
+               std::clamp<uint64_t>(in.varint(), 1, bytes_limit()), in.u8() != 0, in.u8() != 0};
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
 const char* in_words(feed_loss x) {
   return x == feed_loss::trimmed   ? "its changes have left the log (keep_changes_s, keep_changes_bytes, or a low disk)"
          : x == feed_loss::sharded ? "the bucket has been sharded"
-                                   : "a write that the consumer may have been given was lost with its disks";
+         : x == feed_loss::repaired ? "a repair of damaged data has changed keys that the log does not name"
+                                    : "a write that the consumer may have been given was lost with its disks";
 }
 
 std::string change_page::encode() const {
@@ -142,7 +151,7 @@ std::string change_page::encode() const {
 
 std::optional<change_page> change_page::decode(std::string_view bytes) {
   byte_reader in{bytes};
-  change_page x{read_enum(in, feed_loss::sharded), in.u8() != 0, in.u8() != 0, read_partition(in)};
+  change_page x{read_enum(in, feed_loss::repaired), in.u8() != 0, in.u8() != 0, read_partition(in)};
   while (in.ok() && in.left() > 0)
     x.changes.push_back(read_change(in));
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;

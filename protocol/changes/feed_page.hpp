@@ -35,6 +35,7 @@ struct page_query {
   partition_cursor from{};
   uint64_t keys_max = 1, bytes_max = 1; ///< A page ends with the key that reaches either.
   bool lists = false;                   ///< After the log, the page goes on with the listing.
+  bool names_members = false;           ///< See change::members.
 
   std::string encode() const;
   /// Lowers the two maximums to the limits.
@@ -42,7 +43,7 @@ struct page_query {
 };
 
 /// Why a cursor cannot be continued.
-enum class feed_loss : uint8_t { none = 0, trimmed = 1, lost_write = 2, sharded = 3 };
+enum class feed_loss : uint8_t { none = 0, trimmed = 1, lost_write = 2, sharded = 3, repaired = 4 };
 /// The reason as the end of a sentence.
 const char* in_words(feed_loss x);
 

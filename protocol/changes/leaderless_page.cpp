@@ -1,9 +1,12 @@
 #include "protocol/changes/leaderless_page.hpp"
 
+#include "base/containers.hpp"
+#include "protocol/changes/repair_mark.hpp"
+#include "protocol/convergent/object.hpp"
 #include "protocol/planted.hpp"
 
 #include <cassert>
-#include <unordered_set>
+#include <unordered_map>
 #include <utility>
 
 namespace crema::protocol {
@@ -15,17 +18,25 @@ result<void> follow_log(leaderless_source& source, const page_query& query, page
   constexpr size_t dots_per_key = 64;
   struct entry {
     dot id;
-    std::string new_key; // Empty: an earlier dot of the page names the same key, or the write was lost.
+    std::string new_key{}; // Empty: an earlier dot of the page names the same key, or the write was lost.
   };
   auto& have = page.next.dots.have;
   std::vector<entry> entries;
-  std::unordered_set<std::string> keys;
+  std::unordered_map<std::string, dot_clock> keys; // With their dots, if the members are to be named.
   auto is_cut = false;
   CREMA_CHECK(source.scan_log(source.clock().missing_from(have), [&](const dot& d, std::string_view key) {
     is_cut = keys.size() >= query.keys_max || entries.size() >= dots_per_key * query.keys_max;
-    if (!is_cut)
-      entries.push_back({d, std::string{!key.empty() && keys.emplace(key).second ? key : std::string_view{}}});
-    return !is_cut;
+    if (is_cut)
+      return false;
+    auto& x = entries.emplace_back(d);
+    if (key.empty())
+      return true;
+    auto [known, is_new] = keys.try_emplace(std::string{key});
+    if (is_new)
+      x.new_key = key;
+    if (query.names_members)
+      known->second.add(d);
+    return true;
   }));
   for (auto& x : entries) {
     if (!x.new_key.empty()) {
@@ -33,6 +44,11 @@ result<void> follow_log(leaderless_source& source, const page_query& query, page
         return {};
       CREMA_TRY(auto object, source.read(x.new_key));
       CREMA_TRY(auto state, source.change_of(std::move(x.new_key), object));
+      if (query.names_members && state.what == change::kind::large && convergent::is_head(object)) {
+        CREMA_TRY(state.members, source.members_changed_by(keys.at(state.key), object));
+        if (state.bytes() > page_query::bytes_limit())
+          state.members.reset();
+      }
       if (!object.empty() || !planted(bug::feed_skips_absent_key))
         filler.add(std::move(state));
     }
@@ -63,14 +79,16 @@ result<void> go_on_listing(leaderless_source& source, page_filler& filler, chang
 
 } // namespace
 
-bool take_closed(dot_place& place, const dot_clock& closed) {
+feed_loss take_closed(dot_place& place, const dot_clock& closed) {
   if (place.closed.covers(closed))
-    return true;
-  auto shown = place.seen();
-  shown.meet(closed);
-  shown.subtract(place.closed);
+    return feed_loss::none;
+  auto fresh = closed;
+  fresh.subtract(place.closed);
   place.closed.join(closed);
-  return shown.empty() || planted(bug::feed_ignores_lost_write);
+  if (any_of(fresh.ranges(), [](const dot_range& x) { return is_repair_id(x.replica); }))
+    return feed_loss::repaired;
+  fresh.meet(place.seen());
+  return fresh.empty() || planted(bug::feed_ignores_lost_write) ? feed_loss::none : feed_loss::lost_write;
 }
 
 result<change_page> read_leaderless_page(leaderless_source& source, const page_query& query) {
@@ -79,8 +97,8 @@ result<change_page> read_leaderless_page(leaderless_source& source, const page_q
   auto& place = page.next.dots;
   if (planted(bug::feed_passes_trimmed))
     place.have.join(source.trimmed());
-  if (!take_closed(place, source.closed()))
-    return change_page{feed_loss::lost_write};
+  if (auto loss = take_closed(place, source.closed()); loss != feed_loss::none)
+    return change_page{loss};
   if (!place.have.covers(source.trimmed()))
     return change_page{feed_loss::trimmed};
   auto seen = place.seen();

@@ -26,10 +26,14 @@ public:
   /// Empty: there is no such key.
   virtual result<std::string> read(const std::string& key) = 0;
   virtual result<change> change_of(std::string key, std::string_view object) const = 0;
+  /// As change::members. @param head the record of a large convergent key.
+  virtual result<std::optional<std::set<std::string>>> members_changed_by(const dot_clock& writes,
+                                                                          std::string head) = 0;
 };
 
-/// Notes the dots that an owner has closed as lost. @returns false if a state may have shown one of them.
-bool take_closed(dot_place& place, const dot_clock& closed);
+/// Notes the dots that an owner has closed. The place is lost if a state may have shown one of them, or if one marks a
+/// repair (repair_mark.hpp).
+feed_loss take_closed(dot_place& place, const dot_clock& closed);
 
 result<change_page> read_leaderless_page(leaderless_source& source, const page_query& query);
 

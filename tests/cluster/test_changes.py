@@ -1,5 +1,6 @@
 """The change feed, over RESP and HTTP."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -13,7 +14,7 @@ from harness import wait_until
 from test_applications import PYTHON
 from test_http import ask
 from test_job_queues import ROOT
-from test_self_repair import is_level
+from test_self_repair import VALUES, flip_bit_of, is_level
 
 
 def writes(dice):
@@ -115,6 +116,16 @@ class Items(FeedCase):
                  "carts/changes?unfiltered=true&match=app:*")
         self.assertEqual([ask(node, "GET", "/buckets/" + x).status for x in paths], [200, 200, 403, 403, 403, 200])
 
+    def test_a_large_convergent_key_comes_with_its_changed_members_on_request(self):
+        node = self.feeding("boards", size=1)["n1"]
+        self.write(node, 0, [("SADD", "many", *range(20_000))])
+        cursor = node.ask("KV.CHANGES", "$")[0]
+        self.write(node, 0, [("SADD", "many", "new"), ("SREM", "many", 7)])
+        self.assertEqual(node.ask("KV.CHANGES", cursor)[1], [[b"large", b"many", b"n1"]])
+        self.assertEqual(node.ask("KV.CHANGES", cursor, "MEMBERS")[1], [[b"large", b"many", b"n1", [b"7", b"new"]]])
+        self.assertEqual(ask(node, "GET", f"/buckets/boards/changes?members=true&cursor={cursor.decode()}").json()["changes"],
+                         [{"key": "many", "large": True, "owner": "n1", "members": ["7", "new"]}])
+
     def test_the_example_keeps_an_index(self):
         node = self.feeding("one", size=1)["n1"]
         command = [PYTHON, ROOT / "examples/search_index.py", str(node.port), "0",
@@ -189,6 +200,32 @@ class Cursors(FeedCase):
         consumer.drain(n1)
         self.assertIn(b"meanwhile", consumer.copy)
         self.assertEqual((consumer.unread, n1.status()["counters"]["change_moving"]), ([], 1))
+
+    def test_a_salvage_that_gives_up_keys_makes_the_consumer_and_the_backup_begin_again(self):
+        for name in "plain", "one":
+            with self.subTest(name):
+                cluster = self.cluster(1, buckets=buckets(name, n=1), partitions=16, storage={"on_damage": "salvage"})
+                node, consumer = cluster["n1"], Consumer(0)
+                wait_until(lambda: node.ask("MSET", "{t}", 1) == "OK", SOON, "the bucket serves")
+                self.write(node, 0, [("SET", *x) for x in VALUES.items()])
+                consumer.drain(node)
+                self.crema(cluster, "backup", "saved")
+                flip_bit_of(node, "key-150").start()
+
+                def has_given_up_the_key():
+                    if node.process.poll() is not None:
+                        node.kill()
+                        node.start()
+                    with contextlib.suppress(OSError, EOFError):
+                        return node.ask("GET", "key-150") is None
+                wait_until(has_given_up_the_key, 2 * SOON, "the node has been salvaged")
+                refusal = wait_until(lambda: isinstance(told := node.ask("KV.CHANGES", consumer.cursor), resp.Error) and told, SOON,
+                                     "the consumer is told")
+                self.assert_error(refusal, "TOOOLD", "a repair of damaged data")
+                self.assertIn("a repair of damaged data", self.crema(cluster, "backup", "saved")[1])
+                consumer = Consumer(0)
+                consumer.drain(node)
+                self.assertEqual(consumer.strings(), contents(node.port))
 
     def test_a_consumer_follows_through_a_failover(self):
         cluster = self.feeding("carts", "spread")

@@ -102,6 +102,30 @@ class Backups(FollowCase):
         self.assertTrue(contents(node.port, 1) == contents(node.port))
         self.assertEqual(node.ask("HPEXPIRETIME", "users", "FIELDS", 1, "ann", db=1), [4_000_000_000_000])
 
+    def test_a_point_has_only_the_changed_members_of_a_large_convergent_key(self):
+        cluster = self.feeding("boards")
+        node, names, states = cluster["n1"], [os.urandom(8).hex() for _ in range(20_000)], []
+
+        def save(*commands):
+            self.write(node, 0, commands)
+            self.crema(cluster, "ctl", "sync-point")
+            states.append((contents(node.port), node.ask("PEXPIRETIME", "hash")))
+            return json.loads(self.crema(cluster, "backup", "saved", "--json", "--keep", 5)[0])["bytes"]
+        pairs = [word for i, name in enumerate(names) for word in (i, name)]
+        whole = save(("HSET", "hash", *reversed(pairs)), ("SADD", "set", *names), ("ZADD", "zset", *pairs))
+        for commands in ([("HSET", "hash", names[0], "new", b"\xff", b"\xfe"), ("SADD", "set", "new"), ("ZINCRBY", "zset", 0.5, names[7])],
+                         [("HDEL", "hash", *names[:3]), ("SREM", "set", "new", names[5]), ("ZREM", "zset", names[7])],
+                         [("EXPIRE", "hash", 5000)], [("HINCRBY", "hash", names[9], 2), ("PERSIST", "hash")]):
+            self.assertLess(save(*commands), whole / 100)
+        self.write(node, 0, [("PEXPIRE", "set", 1)])
+        wait_until(lambda: not any(x.ask("EXISTS", "set") for x in cluster), SOON, "the set has expired")
+        save(("SADD", "set", "only"), ("DEL", "zset"), ("ZADD", "zset", 1, "only"))
+        self.assertLess(save(("HSET", "hash", "last", 1)), whole / 100, "the oldest backup that is kept has been joined")
+        for number in range(3, 8):
+            self.crema(cluster, "restore", "saved", "--at", number, "--exact", "--yes")
+            self.crema(cluster, "ctl", "sync-point")
+            self.assertTrue((contents(node.port), node.ask("PEXPIRETIME", "hash")) == states[number - 1], number)
+
     def test_every_point_before_a_bad_script_has_the_right_total(self):
         cluster = self.feeding("spread")
         n1, n2, n3 = cluster
@@ -138,12 +162,14 @@ class Backups(FollowCase):
         self.stop(last)
 
     def test_old_points_are_thinned_and_the_rest_is_whole(self):
-        cluster = self.feeding("plain", "one", size=1)
+        cluster = self.feeding("plain", "one", "boards", size=1)
         node = cluster["n1"]
+        self.write(node, 2, [("SADD", "large", *range(20_000))])
         follower = self.start(cluster, "backup", "saved", "--follow", "--every", "1s", "--keep-for", "1s,1h,1h,1h", "--quiet")
         for round_number in range(3):
             for db, name in enumerate(("plain", "one")):
                 self.write(node, db, of_every_type(name, round_number))
+            self.write(node, 2, [("SREM", "large", round_number, f"new{round_number - 1}"), ("SADD", "large", f"new{round_number}")])
             last = self.next_point(cluster)["backup"]
         # The first point of a minute stays, and a listing would postpone the thinning.
         folders = [cluster.directory / "saved" / f"{number:04}" for number in (last, self.next_point(cluster)["backup"])]
@@ -151,9 +177,9 @@ class Backups(FollowCase):
         wait_until(lambda: not all(x.exists() for x in folders), 120 + SOON, "a point is thinned", every=1)
         self.crema(cluster, "backup", "saved", "--check")
         self.assertEqual(node.status()["backup"]["late_after_ms"], 300_000)
-        for db, name in enumerate(("plain", "one")):
-            self.crema(cluster, "restore", "saved", "--at", "now", "--bucket", name, "--into", db + 2)
-            self.assertTrue(contents(node.port, db + 2) == contents(node.port, db), name)
+        for db, name in enumerate(("plain", "one", "boards")):
+            self.crema(cluster, "restore", "saved", "--at", "now", "--bucket", name, "--into", db + 3)
+            self.assertTrue(contents(node.port, db + 3) == contents(node.port, db), name)
         self.assertEqual(self.stop(follower), "")
 
     def test_a_file_that_goes_bad_meanwhile_is_not_built_on(self):

@@ -77,7 +77,8 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   return x;
 }
 
-void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) {
+void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged,
+                        bool is_salvaged) {
   auto& x = add(id, record.copied, false, logged);
   x.on_disk = true;
   x.store.load_uses(x.partition->uses());
@@ -91,6 +92,8 @@ void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const
     x.store.restore_due_entries();
   if (!record.losses.empty())
     x.partition->take_losses(record.losses);
+  if (is_salvaged)
+    x.partition->note_repair();
 }
 
 /// The use tables are not worth the reserve of a full disk.

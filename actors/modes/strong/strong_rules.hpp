@@ -33,7 +33,8 @@ public:
   void count(std::map<std::string, uint64_t>& counters) const override;
   own_partitions* partitions() override { return this; }
 
-  void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) override;
+  void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged,
+            bool is_salvaged) override;
   void close() override;
   bool has_sliced() const override { return requests_.has_sliced(); }
   void cancel_for(const protocol::ring& next) override;

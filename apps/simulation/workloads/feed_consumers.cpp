@@ -35,7 +35,8 @@ std::string in_words(const protocol::feed_result& found) {
   if (found.failed)
     return "an error: " + found.failed->text;
   auto keys = joined(found.changes, ", ", [](const change& x) {
-    return x.what == change::kind::flush ? "a flush" : (x.what == change::kind::gone ? "-" : "") + x.key;
+    auto members = x.members ? fmt::format(" ({})", fmt::join(*x.members, " ")) : "";
+    return x.what == change::kind::flush ? "a flush" : (x.what == change::kind::gone ? "-" : "") + x.key + members;
   });
   std::string places;
   for (size_t i = 0; i < found.cursor.partitions.size(); ++i)
@@ -100,7 +101,7 @@ void feed_consumers::call(consumer& c) {
   if (!w_.running(c.node))
     return;
   protocol::feed_query query{
-      {}, false, hurries_ || random_.one_in(2) ? 1000 : random_.between(1, 30), w_.time_ms(c.node)};
+      {}, false, hurries_ || random_.one_in(2) ? 1000 : random_.between(1, 30), w_.time_ms(c.node), true};
   if (c.cursor == "0") {
     query.cursor.bucket = bucket->id;
     query.cursor.partitions.assign(bucket->partitions_in_use(w_.cluster().partitions), {""});
@@ -129,6 +130,8 @@ void feed_consumers::take(consumer& c, protocol::feed_result found) {
     else
       c.copy[x.key] = x;
   }
+  if (const auto* bucket = bucket_of(c); bucket != nullptr && bucket->is_convergent())
+    c.large_keys.take(w_, *bucket, found);
   w_.trace(fmt::format("the consumer of {} gets {} through n{}", c.bucket, in_words(found), c.node + 1));
   if (!found.failed)
     move_cursor(c, found);
@@ -173,6 +176,8 @@ bool feed_consumers::may_be_too_old(const consumer& c, const protocol::bucket& b
     return bucket.predecessor.has_value();
   if (is(protocol::feed_loss::lost_write))
     return may_have_lost_writes();
+  if (is(protocol::feed_loss::repaired))
+    return faults_.has_damaged_blocks || faults_.has_short_scans;
   auto has_fallen_behind = w_.now() - c.complete > std::chrono::milliseconds{bucket.keep_changes_s * 800};
   return has_fallen_behind || bucket.keep_changes_bytes != 0 || w_.has_had_low_disk() || faults_.has_damaged_blocks ||
          faults_.clock_changed(c.node, c.begun, w_.now());
@@ -186,6 +191,7 @@ void feed_consumers::begin_again(consumer& c, const std::string& why) {
   c.stored.reset();
   c.has_gone_back = false;
   c.copy.clear();
+  c.large_keys = {};
   c.calls.clear();
 }
 
@@ -210,7 +216,7 @@ std::string feed_consumers::difference(const consumer& c) const {
       if (given != held && !was_read)
         return fmt::format("key {} of {} is \"{}\", but the consumer has \"{}\"", x.first, c.bucket, held, given);
     }
-  return {};
+  return c.large_keys.difference(w_, bucket);
 }
 
 /// Keys of strong buckets may still expire or be evicted, so a copy gets several tries.

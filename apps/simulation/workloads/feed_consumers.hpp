@@ -6,6 +6,7 @@
 #pragma once
 
 #include "apps/simulation/faults/faults.hpp"
+#include "apps/simulation/workloads/large_key_copies.hpp"
 #include "apps/simulation/world/world.hpp"
 
 #include <deque>
@@ -28,6 +29,7 @@ private:
     std::string cursor = "0";
     std::optional<protocol::feed_cursor> stored{}; // An earlier cursor to go back to.
     std::map<std::string, protocol::change> copy{};
+    large_key_copies large_keys{};
     sim_time begun{};
     sim_time complete{}; // The changes before this time have been given, or lie before its beginning.
     std::deque<std::pair<uint64_t, sim_time>> calls{}; // The times of the later calls, by the cluster and in truth.

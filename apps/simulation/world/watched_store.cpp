@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/refill_watch.hpp"
 #include "protocol/agreement/patched_record.hpp"
+#include "protocol/changes/repair_mark.hpp"
 #include "protocol/convergent/object.hpp"
 
 namespace crema::simulation {
@@ -31,7 +32,7 @@ public:
   }
   /// A vnode that names a write merges its delta and logs its dot, in this order; pages and copies do not.
   void log(vnode_id vnode, const dot& d, std::string_view key) override {
-    if (key.empty())
+    if (key.empty() && !protocol::is_repair_id(d.replica))
       closed.emplace_back(d, vnode_at(vnode));
     if (d.replica == self_ && merged_.vnode == vnode && merged_.key == key)
       names.push_back({d, vnode_at(vnode), merged_.key, merged_.delta});

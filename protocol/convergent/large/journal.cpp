@@ -6,6 +6,8 @@ namespace crema::protocol::convergent {
 
 namespace {
 
+constexpr unsigned key_wide_flag = 1, expiry_flag = 2;
+
 /// Reads a clock, and returns those of its dots that are wanted.
 dot_clock read_wanted(byte_reader& in, const dot_clock& wanted) {
   auto clock = dot_clock::decode(in);
@@ -26,7 +28,7 @@ void add_to_journal(large_head& head, row_changes& rows, const journal_entry& x,
   highest.join(clock.gaps());
   highest.encode(out);
   x.dots.encode(out);
-  out.u8(x.is_key_wide ? 1 : 0);
+  out.u8(static_cast<uint8_t>((x.is_key_wide ? key_wide_flag : 0) | (x.follows_expiry ? expiry_flag : 0)));
   for (const auto& name : x.names)
     out.bytes(name);
   head.journal_bytes += row.size();
@@ -51,7 +53,9 @@ std::optional<journal_entry> read_journal(const large_head& head, const row_chan
     auto is_oldest = read_wanted(in, dots).empty();
     if (auto found = read_wanted(in, dots); !found.empty()) {
       all.dots.join(found);
-      all.is_key_wide |= in.u8() != 0;
+      unsigned flags = in.u8();
+      all.is_key_wide |= (flags & key_wide_flag) != 0;
+      all.follows_expiry |= (flags & expiry_flag) != 0;
       for (; in.ok() && in.left() > 0; pacing::charge(300))
         all.names.emplace(in.bytes());
     }
@@ -68,7 +72,7 @@ dot_clock writes_beside(const large_head& head, const row_scanner& scan, const k
     byte_reader in{row};
     read_wanted(in, {});
     auto dots = dot_clock::decode(in);
-    auto is_beside = in.u8() == 0;
+    auto is_beside = (in.u8() & key_wide_flag) == 0;
     while (is_beside && in.ok() && in.left() > 0)
       is_beside = !slots.contains(in.bytes());
     if (dots && is_beside && in.ok())

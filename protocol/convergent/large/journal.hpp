@@ -1,7 +1,9 @@
 // The slots that the recent writes of a large key have touched, so that a peer which lacks a few writes gets only those
 // slots. Its size is a fixed share of the key's. A peer beyond its reach has therefore missed a large part of the key.
 //
-//   entry  clock: the highest dots of the vnode before it | clock: its dots | u8 is_key_wide | bytes slot name ...
+//   entry  clock: the highest dots of the vnode before it | clock: its dots | u8 flags | bytes slot name ...
+//
+// The flag 1 stands for is_key_wide, and 2 for follows_expiry. Release 0.5 takes either for the first.
 #pragma once
 
 #include "base/key_ranges.hpp"
@@ -18,7 +20,8 @@ using slot_names = std::set<std::string>;
 struct journal_entry {
   dot_clock dots{};
   slot_names names{};
-  bool is_key_wide = false; ///< The writes may have removed cells of other slots, which this replica never had.
+  bool is_key_wide = false;    ///< The writes may have removed cells of other slots, which this replica never had.
+  bool follows_expiry = false; ///< The other members were not visible any more, or have become hidden by the writes.
 };
 
 /// @param clock the vnode's, before these writes.

@@ -41,6 +41,9 @@ public:
   /// What a replica needs that lacks these writes of the key: a part, or the whole object.
   /// @param base the writes that it must have for a part to be enough.
   std::string changes_by(const dot_clock& writes, const dot_clock& base) const;
+  /// The only members whose visible state these writes can have changed. Nothing: the journal does not tell, or members
+  /// have expired.
+  std::optional<std::set<std::string>> members_changed_by(const dot_clock& writes) const;
   /// True if some but not all members have expired since the last save(), so that excerpts are of no use.
   bool needs_recount() const;
 

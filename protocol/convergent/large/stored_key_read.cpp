@@ -106,6 +106,18 @@ std::string stored_key::changes_by(const dot_clock& writes, const dot_clock& bas
   return out.take();
 }
 
+std::optional<std::set<std::string>> stored_key::members_changed_by(const dot_clock& writes) const {
+  if (!head_ || head_->groups.under(periods{record_}, where_.now_ms) != item_groups::outlook::same)
+    return std::nullopt;
+  auto found = read_journal(*head_, rows_, writes);
+  if (!found || found->is_key_wide || found->follows_expiry || found->dots != writes)
+    return std::nullopt;
+  std::set<std::string> members;
+  for (const auto& name : found->names)
+    members.emplace(slot_name::decode(name).member);
+  return members;
+}
+
 std::optional<dot_clock> base_of_part(std::string_view part) {
   byte_reader in{slot_reader{part}.head().summary};
   auto base = decode_seen(in.bytes());

@@ -100,6 +100,7 @@ bool stored_key::save_in_place(const std::string& object, const slot_changes& ch
   auto outlook = head_->groups.under(expiries, where_.now_ms);
   if (outlook == item_groups::outlook::unknown || head_->bytes + added_bytes < inline_bytes_max() / 2)
     return false;
+  entry_.follows_expiry = outlook == item_groups::outlook::none_visible && !planted(bug::feed_misses_expired_members);
   if (outlook == item_groups::outlook::none_visible && !planted(bug::expired_index_kept)) {
     rows_.discard(std::exchange(head_->index_id, rows_.new_id()));
     for (auto& x : head_->counted)

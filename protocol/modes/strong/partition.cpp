@@ -276,7 +276,8 @@ bool partition::needs_ticks() const {
     return true;
   if (!primary_)
     return roles().primary == parts_.self;
-  return !primary_->serves() || primary_->has_waiters() || !primary_->locks().empty() || !primary_->home().empty();
+  return !primary_->serves() || parts_.has_unlogged_repair || primary_->has_waiters() || !primary_->locks().empty() ||
+         !primary_->home().empty();
 }
 
 /// A tick may visit all partitions of a shard, so it leaves most expired fields to the chores.
@@ -354,7 +355,7 @@ std::optional<partition_roles> partition::pass_on(lease_instant now) const {
   if (roles().unsure())
     return std::nullopt;
   auto self = parts_.self;
-  auto is_successor = [&](node_id node) { return node != self && parts_.place.holders.contains(node); };
+  auto is_successor = [this](node_id node) { return parts_.is_successor(node); };
   if (copy().doubted() && std::none_of(roles().in_sync.begin(), roles().in_sync.end(), is_successor)) {
     auto next = roles();
     next.in_sync = {self};

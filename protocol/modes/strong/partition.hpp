@@ -94,6 +94,8 @@ public:
   std::optional<partition_counts> counts() const;
   /// The uses of keys, in a table that may grow to the partition's present size.
   shared_uses& uses();
+  /// Records have changed without a write, which the next primary here tells the consumers of the change feed.
+  void note_repair() { parts_.has_unlogged_repair = true; }
   /// The tally since the last call.
   partition_tally take_tally() { return std::exchange(parts_.tally, {}); }
   /// Compares some keys after `after` with those of the other owners. @pre the store has written everything.

@@ -131,6 +131,8 @@ struct replica_parts {
     next.has_redis_7_0_member = support_of(stored_format::field_deadlines) == commands::collection_support::refused;
     return next;
   }
+  /// True for another replica that could lead in place of this one.
+  bool is_successor(node_id node) const { return node != self && place.holders.contains(node); }
   /// The number of records for one step of the work that no request waits for.
   size_t step_records() const {
     constexpr tunable<size_t> of_partition{200, 1, 2}, of_bucket{2000, 1, 2};
@@ -184,7 +186,9 @@ struct replica_parts {
   bool is_held = false;           ///< See copy_source::holds_requests().
   bool holds_moves = false;       ///< See copy_source::holds_moves().
   bool is_damaged = false;        ///< It has lost a vote as the primary, and takes a copy from the next one.
-  expiry_ms last_expired = 0;     ///< In a sharded bucket, no request has carried out a later deadline.
+  /// Records have changed without a write, and the consumers of the change feed have yet to be told.
+  bool has_unlogged_repair = false;
+  expiry_ms last_expired = 0; ///< In a sharded bucket, no request has carried out a later deadline.
 };
 
 } // namespace crema::protocol::strong

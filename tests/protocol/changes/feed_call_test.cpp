@@ -41,6 +41,10 @@ struct feed_owner final : leaderless_source {
       return change{change::kind::gone, key};
     return change{change::kind::string, key, {}, 0, {{std::string{object}}}};
   }
+  result<std::optional<std::set<std::string>>> members_changed_by(const dot_clock& /*writes*/,
+                                                                  std::string /*head*/) override {
+    return std::nullopt;
+  }
 
   dot_clock known, dropped, voided;
   std::map<dot, std::string> log;

@@ -49,6 +49,25 @@ TEST(LargeKeys, CommandsAndCatchUpCostWhatTheyTouch) {
   }
 }
 
+TEST(LargeKeys, TheJournalNamesTheChangedMembersUnlessTheOthersHaveExpired) {
+  vnode_cluster c;
+  auto members_of = [&c](const std::vector<std::string>& lines) {
+    auto first = c.history.size();
+    for (const auto& line : lines)
+      c.call(line, {0});
+    dot_clock writes;
+    for (auto i = first; i < c.history.size(); ++i)
+      writes.add(c.history[i].id);
+    return c.open(0).members_changed_by(writes);
+  };
+  using names = std::set<std::string>;
+  EXPECT_EQ(members_of({"sadd" + numbers(3000)}), std::nullopt);
+  EXPECT_EQ(members_of({"sadd new", "srem 8"}), (names{"8", "new"}));
+  EXPECT_EQ(members_of({"expire 50"}), names{});
+  c.now_ms += 60'000;
+  EXPECT_EQ(members_of({"sadd later"}), std::nullopt);
+}
+
 TEST(LargeKeys, PfaddSendsOnlyItsRegistersAndFoldsItsCells) {
   vnode_cluster c, at_once;
   auto elements = numbers(5000);

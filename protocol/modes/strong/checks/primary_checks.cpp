@@ -19,6 +19,7 @@ std::string counts_in_words(const partition_counts& x) {
 
 primary_checks::primary_checks(replica_parts& replica, primary& leading, bool is_endorsed)
     : replica_(replica), primary_(leading), is_endorsed_(is_endorsed), wanted_(is_endorsed ? scope::own : scope::none) {
+  replica.has_unlogged_repair |= is_endorsed; // The damaged primary may have failed to log it.
 }
 
 /// Nothing: the store, the log and the backups are not at one position now.
@@ -79,6 +80,7 @@ void primary_checks::advance(lease_instant now, const send_fn& send) {
     audit_->ask(now, send);
   if (audit_ && audit_->is_complete())
     end_full_audit(now, send);
+  primary_.log_repair();
   if (std::exchange(allows_copies_, false))
     primary_.leader().allow_copies(now, send);
   for (auto node : successors_)
@@ -159,7 +161,7 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
   auto finding =
       "this replica holds " + counts_in_words(own) + (logged ? ", and its log counts " + counts_in_words(*logged) : "");
   if (verdict.damaged.contains(replica_.self)) {
-    replica_.is_damaged = true;
+    replica_.is_damaged = replica_.has_unlogged_repair = true;
     successors_ = verdict.sound;
     replica_.tally.damage = finding + "; it differs from a sound replica, hands over, and takes a new copy";
   } else if (logged && !(own == *logged)) {
@@ -168,6 +170,7 @@ void primary_checks::end_full_audit(lease_instant now, const send_fn& send) {
         is_endorsed_ || ((has_witness || replica_.settings.is_salvaged) && are_all_heard(verdict.sound));
     if (is_confirmed && verdict.sound.contains(replica_.self)) {
       correct_counts(*logged);
+      replica_.has_unlogged_repair = true;
       is_short = false;
       replica_.tally.damage =
           finding + (is_endorsed_ || has_witness ? "; the other replicas confirm its data" : "; its data is salvaged") +

@@ -62,6 +62,7 @@ logged_names read_logged_names(const log_copy& copy, const log_place& from, posi
     scanned += record.size();
     read.has_flush =
         !all_names(record, [](auto name) { return name != flush_mark_name; }) && !planted(bug::feed_passes_flush);
+    read.has_repair = !all_names(record, [](auto name) { return name != repair_mark_name; });
     uint64_t number = 0;
     auto take = [&](std::string_view name) {
       if (number++ < read.end.names)
@@ -76,7 +77,7 @@ logged_names read_logged_names(const log_copy& copy, const log_place& from, posi
       ++read.end.names;
       return true;
     };
-    if (read.has_flush || !all_names(record, take))
+    if (read.has_flush || read.has_repair || !all_names(record, take))
       return false;
     read.end.after = at;
     read.end.names = 0;

@@ -6,6 +6,9 @@
 
 namespace crema::protocol::strong {
 
+/// Stored. No record has this name. The entry that removes it says that a repair has changed records without a write.
+constexpr std::string_view repair_mark_name = "\xff\xfe\xc0page\xf5repair";
+
 /// The place after this entry, with its seal. @pre The log has it, or begins right after it.
 log_place place_after(const log_copy& copy, position at);
 /// The reason why the log does not continue this place.
@@ -19,7 +22,8 @@ struct logged_names {
   };
   std::vector<mention> names; ///< In the order of the log.
   log_place end;
-  bool has_flush = false; ///< The next entry after `end` belongs to a flush.
+  bool has_flush = false;  ///< The next entry after `end` belongs to a flush.
+  bool has_repair = false; ///< That entry marks a repair.
 };
 
 /// Reads up to `names_max` distinct names, and no entry after `upto`. @pre loss_at() is none.

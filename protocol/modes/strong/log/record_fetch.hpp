@@ -76,8 +76,7 @@ private:
 
   /// Such a replica takes over, and may have all the records although it can give none of them to this log.
   bool has_successor_in_sync() const {
-    const auto& place = replica_.place;
-    return any_of(place.roles.in_sync, [&](node_id x) { return x != replica_.self && place.holders.contains(x); });
+    return any_of(replica_.place.roles.in_sync, [this](node_id x) { return replica_.is_successor(x); });
   }
 
   replica_parts& replica_;

@@ -89,6 +89,7 @@ bool record_pool::check() {
   }
   replica_.tally.accepted_in_doubt = replica_.copy.lost();
   replica_.copy.accept_records_in_doubt(held_);
+  replica_.has_unlogged_repair = true;
   return true;
 }
 

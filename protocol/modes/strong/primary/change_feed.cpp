@@ -17,6 +17,10 @@ void add_logged_keys(execution& run, const page_query& query, page_filler& fille
   auto& replica = run.all().replica;
   const auto& copy = replica.copy;
   auto logged = read_logged_names(copy, query.from.log, copy.last(), query.keys_max, false);
+  if (logged.has_repair) {
+    page.loss = feed_loss::repaired;
+    return;
+  }
   page.is_flushed = logged.has_flush;
   if (page.is_flushed) {
     page.next.log.after = copy.last();

@@ -59,6 +59,7 @@ public:
   /// Stores a prepare or commit record, which a flush does not void. @returns its name.
   std::string add_record(std::string body);
   void remove_record(std::string name) { records_[std::move(name)].clear(); }
+  bool has_record(const std::string& name) const { return records_.contains(name); }
   /// Ends this entry and opens the next. Nothing: it would be empty.
   std::optional<log_entry> take();
 

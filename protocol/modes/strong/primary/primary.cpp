@@ -3,6 +3,7 @@
 #include "base/error_words.hpp"
 #include "protocol/modes/strong/blocking/put_backs.hpp"
 #include "protocol/modes/strong/expiry/expiry_sweep.hpp"
+#include "protocol/modes/strong/log/logged_names.hpp"
 #include "protocol/modes/strong/primary/committed_reads.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/read_ahead.hpp"
@@ -257,8 +258,15 @@ transaction_outbox primary::take_transactions(lease_instant now) {
   return std::exchange(for_others_, {});
 }
 
+void primary::log_repair() {
+  if (serves() && !keys_.open.is_flushing() && std::exchange(replica_.has_unlogged_repair, false) &&
+      replica_.settings.changes.is_on())
+    keys_.open.remove_record(std::string{repair_mark_name});
+}
+
 feed_mark primary::mark(lease_instant now) {
-  if (!may_begin(now) || replica_.place.stage != bucket_stage::serving)
+  if (!may_begin(now) || replica_.place.stage != bucket_stage::serving || replica_.is_damaged ||
+      replica_.has_unlogged_repair || keys_.open.has_record(std::string{repair_mark_name}))
     return {feed_mark::kind::unreadable};
   const auto& copy = replica_.copy;
   return {feed_mark::kind::source, {},          {},

@@ -147,6 +147,8 @@ public:
     keys_.open.counts().unsealed() += difference;
     keys_.open.log_counts();
   }
+  /// Logs the repair that replica_parts::has_unlogged_repair tells of.
+  void log_repair();
   /// True while something is to be written or told.
   bool is_busy() const {
     return owes_answers() || !keys_.open.empty() || !keys_.events.empty() || !keys_.reports.empty() ||

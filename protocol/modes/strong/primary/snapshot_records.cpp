@@ -104,6 +104,8 @@ reply list_changed(const log_copy& copy, position at, uint64_t keys, const std::
   if (loss != feed_loss::none)
     return reply::error(std::string{"TOOOLD "} + in_words(loss));
   auto logged = read_logged_names(copy, from, at, names_max(), true);
+  if (logged.has_repair)
+    return reply::error(std::string{"TOOOLD "} + in_words(feed_loss::repaired));
   if (logged.has_flush)
     return reply::error("TOOOLD the bucket has been flushed");
   auto has_more = logged.end.after != at;
