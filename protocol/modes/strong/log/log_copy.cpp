@@ -54,15 +54,26 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
     transactions_.load(store_);
 }
 
-/// The records may be ahead of a log whose end is lost. A gap before its end only shortens it.
+/// A gap before the end of the log only shortens it. If the end is lost, the records may be ahead of all entries that
+/// are left. The log then goes on from a position that no other log has, in case this copy is ever taken as whole.
 void log_copy::take_losses(const vnode_losses& losses, size_t records_max) {
   lost_ = losses.records;
   store_.set_lost(lost_);
   auto resumes = losses.log_resumes.value_or(dot{});
-  if ((losses.log_resumes && !valid(resumes)) || (stage_ == stage::filling && !lost_.empty()))
+  if (losses.log_resumes && !valid(resumes)) {
+    constexpr uint64_t unreached_entries = uint64_t{1} << 48;
     stage_ = stage::empty;
-  else
+    trim(last());
+    trimmed_ = {std::max<uint64_t>(last().term, 1), last().index + unreached_entries};
+    runs_.extend(trimmed_);
+    runs_.forget(trimmed_);
+    removals_.reset(trimmed_);
+    counts_.reset();
+  } else if (stage_ == stage::filling && !lost_.empty()) {
+    stage_ = stage::empty;
+  } else {
     trim({resumes.replica, resumes.counter});
+  }
   received_.reset();
   if (stage_ != stage::empty && !lost_.empty()) {
     received_.emplace();

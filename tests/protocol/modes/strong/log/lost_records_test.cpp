@@ -105,6 +105,16 @@ TEST_F(LostRecords, AReplicaGivesNothingThatItHasLostItself) {
   EXPECT_EQ(own.copy.lost(), (key_ranges{point_of_record("b"), point_of_record("c")}));
 }
 
+TEST_F(LostRecords, DoNotComeFromAnOutdatedReplicaIfTheEndOfTheLogIsLost) {
+  own.store.put({"b", {}}); // The entry of this deletion is lost, and so is the range around the key.
+  own.copy.take_losses({key_ranges{point_of_record("b"), point_of_record("c")}, dot{}});
+  own.copy.take_as_whole();
+  EXPECT_EQ(own.fetch_from(other), 0U);
+  EXPECT_FALSE(own.store.keys().contains("b"));
+  EXPECT_FALSE(own.copy.whole());
+  EXPECT_EQ(own.copy.counts(), std::nullopt);
+}
+
 TEST(LostRecordsOfABackup, EndTheCatchUpOnlyIfAllHaveCome) {
   for (auto is_key_skipped : {false, true}) {
     replica primary, backup;
