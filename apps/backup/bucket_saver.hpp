@@ -80,8 +80,9 @@ private:
   bool end_snapshots(snapshot_scan& scan, const result<void>& done);
   result<void> save_partition(snapshot_scan& scan, const open_snapshot& from, std::string& place);
   result<void> compare_records(snapshot_scan& scan, const open_snapshot& from);
-  /// @param names in the order of the backup.
-  result<void> save_named(snapshot_scan& scan, const open_snapshot& from, const std::vector<std::string>& names);
+  /// @param names in the order of the backup. @param checks_pages leaves out the keys whose pages do not fit together.
+  result<void> save_named(snapshot_scan& scan, const open_snapshot& from, const std::vector<std::string>& names,
+                          bool checks_pages);
   void write_change(protocol::change&& x, std::string version);
   /// @returns false if the key has to be saved as a whole.
   bool save_patch(bucket_scan& scan, const protocol::change& x);

@@ -38,6 +38,42 @@ bool is_saved_before(const std::string& a, const std::string& b) {
   return is_page_name(a) != is_page_name(b) ? is_page_name(a) : a < b;
 }
 
+/// @param name of the first of the records.
+std::vector<std::string> paged_keys_of(std::vector<std::string>::const_iterator name, const resp_reply& records) {
+  std::vector<std::string> keys;
+  for (const auto& item : records.elements) {
+    auto stored = is_page_name(*name) ? std::nullopt : protocol::decode_lww(item.text);
+    if (stored && stored->head_type && protocol::strong::needs_pages(*stored))
+      keys.push_back(*name);
+    ++name;
+  }
+  return keys;
+}
+
+/// A salvage can leave a head without some of its pages, which only a read of all elements shows.
+/// @returns the keys that cannot be read, each with the reason.
+result<std::map<std::string, std::string>> find_broken_keys(pipeline& nodes, snapshot_scan& scan,
+                                                            const open_snapshot& from,
+                                                            const std::vector<std::string>& keys) {
+  std::map<std::string, std::string> broken;
+  CREMA_CHECK(scan.read(from, keys, [&](size_t i, resp_reply& item) -> result<void> {
+    if (item.is_error())
+      broken[keys[i]] = without_code(item.text);
+    if (!collection_export::applies_to(item))
+      return {};
+    collection_export parts{nodes, from, keys[i], item};
+    auto part = parts.next();
+    for (; part && !part->last; part = parts.next())
+      CREMA_CHECK(scan.keep_open());
+    if (!part && (has_snapshot_ended(part.error()) || is_cluster_lost(part.error())))
+      return unexpected{part.error()};
+    if (!part)
+      broken[keys[i]] = part.error().text;
+    return {};
+  }));
+  return broken;
+}
+
 /// Reads the present state of the named members, and of one more if none of them exists. The key may have another type
 /// by now, or be gone.
 result<member_patch> read_members(bucket_scan& scan, const std::string& key, const std::set<std::string>& names) {
@@ -112,7 +148,7 @@ result<void> bucket_saver::save_partition(snapshot_scan& scan, const open_snapsh
   keys_ += static_cast<uint64_t>(told->elements[3].integer);
   if (!has_place)
     return compare_records(scan, from);
-  CREMA_CHECK(save_named(scan, from, {names.begin(), names.end()}));
+  CREMA_CHECK(save_named(scan, from, {names.begin(), names.end()}, false));
   return checked(after_page_(names.size()));
 }
 
@@ -149,7 +185,7 @@ result<void> bucket_saver::compare_records(snapshot_scan& scan, const open_snaps
     if (!cursor)
       take_gone_before(nullptr);
     CREMA_CHECK(checked(known_.error().empty() || fail(known_.error())));
-    CREMA_CHECK(save_named(scan, from, std::exchange(differing, {})));
+    CREMA_CHECK(save_named(scan, from, std::exchange(differing, {}), true));
     auto listed = fields[1].elements.size();
     CREMA_CHECK(checked(after_page_(listed) && (nodes_.pace(listed) || lost_nodes())));
     CREMA_CHECK(scan.keep_open());
@@ -158,7 +194,7 @@ result<void> bucket_saver::compare_records(snapshot_scan& scan, const open_snaps
 }
 
 result<void> bucket_saver::save_named(snapshot_scan& scan, const open_snapshot& from,
-                                      const std::vector<std::string>& names) {
+                                      const std::vector<std::string>& names, bool checks_pages) {
   for (auto next = names.begin(); next != names.end();) {
     CREMA_CHECK(scan.keep_open());
     command_words words{"RECORDS", from.id};
@@ -166,13 +202,18 @@ result<void> bucket_saver::save_named(snapshot_scan& scan, const open_snapshot& 
     CREMA_TRY(auto told, ask_for_snapshot(nodes_, from.partition, words));
     if (told.elements.empty() || told.elements.size() > words.size() - 2)
       return crema::fail(unreadable_records);
+    CREMA_TRY(auto broken, find_broken_keys(nodes_, scan, from,
+                                            checks_pages ? paged_keys_of(next, told) : std::vector<std::string>{}));
     for (auto& item : told.elements) {
       const auto& name = *next++;
       auto version = protocol::strong::version_of_record(name, item.text);
       auto stored = is_page_name(name) ? std::nullopt : protocol::decode_lww(item.text);
       if (version.empty() && item.what != resp_reply::kind::nil)
         return crema::fail(unreadable_records);
-      if (version.empty()) {
+      if (auto why = broken.find(name); why != broken.end()) {
+        could_not_read({name, {}}, why->second);
+        out_.write({name, {}, {}}); // An older head would not fit these pages either.
+      } else if (version.empty()) {
         write_change({change::kind::gone, saved_name(from, name)}, {});
       } else if (stored && !stored->head_type) {
         write_change({change::kind::string, name, {}, 0, {{std::string{stored->value}, stored->expires_at}}}, version);

@@ -112,15 +112,16 @@ result<std::vector<snapshot_scan::listed_key>> snapshot_scan::next(uint32_t coun
   return page;
 }
 
-result<void> snapshot_scan::read(const std::vector<std::string>& keys, const reply_fn& answered) {
+result<void> snapshot_scan::read(const open_snapshot& from, const std::vector<std::string>& keys,
+                                 const reply_fn& answered) {
   for (size_t next = 0; next < keys.size();) {
     CREMA_CHECK(keep_open());
-    command_words words{"FETCH", snapshot().id};
+    command_words words{"FETCH", from.id};
     words.insert(words.end(), keys.begin() + static_cast<std::ptrdiff_t>(next), keys.end());
-    auto told = ask_for_snapshot(nodes_, snapshot().partition, words);
+    auto told = ask_for_snapshot(nodes_, from.partition, words);
     words.front() = "READ";
     if (!told && !is_cluster_lost(told.error())) // The primary is of an older release, or a collection is damaged.
-      told = ask_for_snapshot(nodes_, snapshot().partition, words);
+      told = ask_for_snapshot(nodes_, from.partition, words);
     if (!told)
       return unexpected{told.error()};
     if (told->elements.empty() || told->elements.size() > keys.size() - next)

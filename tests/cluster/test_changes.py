@@ -17,6 +17,17 @@ from test_job_queues import ROOT
 from test_self_repair import VALUES, flip_bit_of, is_level
 
 
+def salvaged(node, shows_the_loss):
+    """Waits for the end of a salvage, and restarts the node when it has met the damage."""
+    def has_ended():
+        if node.process.poll() is not None:
+            node.kill()
+            node.start()
+        with contextlib.suppress(OSError, EOFError):
+            return shows_the_loss()
+    wait_until(has_ended, 2 * SOON, "the node has been salvaged")
+
+
 def writes(dice):
     key = f"k{dice.randrange(300)}"
     return [("DEL", key) if dice.random() < 0.3 else ("SET", key, dice.random())]
@@ -211,14 +222,7 @@ class Cursors(FeedCase):
                 consumer.drain(node)
                 self.crema(cluster, "backup", "saved")
                 flip_bit_of(node, "key-150").start()
-
-                def has_given_up_the_key():
-                    if node.process.poll() is not None:
-                        node.kill()
-                        node.start()
-                    with contextlib.suppress(OSError, EOFError):
-                        return node.ask("GET", "key-150") is None
-                wait_until(has_given_up_the_key, 2 * SOON, "the node has been salvaged")
+                salvaged(node, lambda: node.ask("GET", "key-150") is None)
                 refusal = wait_until(lambda: isinstance(told := node.ask("KV.CHANGES", consumer.cursor), resp.Error) and told, SOON,
                                      "the consumer is told")
                 self.assert_error(refusal, "TOOOLD", "a repair of damaged data")
@@ -226,6 +230,23 @@ class Cursors(FeedCase):
                 consumer = Consumer(0)
                 consumer.drain(node)
                 self.assertEqual(consumer.strings(), contents(node.port))
+
+    def test_a_backup_names_a_collection_that_a_salvage_has_left_broken(self):
+        cluster = self.cluster(1, buckets=buckets("one", n=1), partitions=16, storage={"on_damage": "salvage"})
+        node = cluster["n1"]
+        wait_until(lambda: node.ask("SET", "sound", 1) == "OK", SOON, "the bucket serves")
+        self.write(node, 0, [("HSET", "broken", *x) for x in VALUES.items()])
+        self.crema(cluster, "backup", "saved")
+        flip_bit_of(node, "key-150").start()
+        salvaged(node, lambda: isinstance(node.ask("HGET", "broken", "key-150"), resp.Error) and node.ask("SET", "sound", 2) == "OK")
+        for folder in "saved", "saved", "fresh":
+            self.assertIn('key "broken" of one is not in the backup', self.crema(cluster, "backup", folder, code=1)[1])
+        self.crema(cluster, "restore", "fresh", "--bucket", "one", "--into", 1)
+        self.assertEqual(contents(node.port, 1), {b"sound": ("string", b"2")})
+        node.ask("DEL", "broken")
+        self.crema(cluster, "backup", "saved")
+        self.crema(cluster, "restore", "saved", "--bucket", "one", "--into", 2)
+        self.assertEqual(contents(node.port, 2), contents(node.port))
 
     def test_a_consumer_follows_through_a_failover(self):
         cluster = self.feeding("carts", "spread")
