@@ -13,6 +13,9 @@ void request_origins::count(node_id by, lease_instant now) {
     if (4 * (total - judged_totals_[node]) >= uint64_t{3} * all_)
       seen = node;
   alike_ = seen == seen_ && now < judged_ + forgotten_after() ? alike_ + 1 : 1;
+  // At a low rate, the next primary would hand the role back before it had samples of its own.
+  if (seen && seen != settled_ && now > began_ + 2 * sample_min())
+    alike_ = 0;
   seen_ = seen;
   if (alike_ >= samples_alike)
     settled_ = seen;

@@ -40,6 +40,18 @@ TEST_F(StrongOrigins, NamesNobodyIfClientsAreEverywhere) {
   EXPECT_EQ(x.most_by(now), std::nullopt);
 }
 
+TEST_F(StrongOrigins, AFewRequestsKeepANodeButNameNoNewOne) {
+  auto trickle = [this](node_id by) {
+    for (auto end = now + std::chrono::minutes{10}; now < end; now += milliseconds{50})
+      x.count(by, now);
+  };
+  trickle(a);
+  EXPECT_EQ(x.most_by(now), std::nullopt);
+  come({b}, std::chrono::seconds{6});
+  trickle(b);
+  EXPECT_EQ(x.most_by(now), b);
+}
+
 TEST_F(StrongOrigins, RemembersThemThroughABreak) {
   come({a}, std::chrono::seconds{5});
   now += std::chrono::minutes{4};
