@@ -64,8 +64,10 @@ int restore_run::run() {
     return failures_.tell();
   tell_plan();
   tell_marks();
-  if (o_.dry_run)
+  if (o_.dry_run) {
+    std::cout << "this was a dry run: the checks have passed, and nothing was changed\n";
     return exit_ok;
+  }
   has_begun_ = is_confirmed_by_operator() && announce("begins");
   if (has_begun_ && shard_buckets() && create_buckets() && remove_later_keys() && write_keys()) {
     if (!announce(fmt::format("has written {} keys", keys_.restored())))

@@ -29,8 +29,12 @@ std::string with_guess(const std::string& problem, const std::string& guess) {
   return guess.empty() ? problem : problem + ", did you mean \"" + guess + "\"?";
 }
 
-/// A command that was typed without its family, such as `jobs`, comes before any other spelling.
+/// A command that was typed without its family, such as `jobs`, or with one too many comes before any other spelling.
 std::string nearest_command(const CLI::App& family, const std::string& word) {
+  if (const auto* above = family.get_parent())
+    for (const auto* x : commands_of(*above))
+      if (x->get_name() == word)
+        return full_name(*x);
   std::vector<std::string> names;
   for (const auto* x : commands_of(family)) {
     names.push_back(x->get_name());

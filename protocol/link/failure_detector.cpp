@@ -91,7 +91,7 @@ std::vector<failure_detector::change> failure_detector::tick(monotonic now) {
     auto level = suspicion(x, now);
     if (silence >= options_.silence_max || (silence >= options_.silence_min && level >= options_.phi_down)) {
       x.up = false;
-      changes.push_back({node, false, "silent for " + milliseconds(silence), link_loss::silent});
+      changes.push_back({node, false, "silent for at least " + milliseconds(silence), link_loss::silent});
     }
   }
   return changes;

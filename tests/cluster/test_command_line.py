@@ -56,7 +56,8 @@ class Usage(CommandLine):
     def test_a_typo_gets_a_suggestion(self):
         for line, guess in [("bakcup", "backup"), ("ctl stauts", "status"), ("ctl --json stauts", "status"), ("help ctl rnig", "ring"),
                             ("jobs", "ctl jobs"), ("get k --adress a:1", "--address"), ("put --adress=a:1", "--address"),
-                            ("ctl --adress a:1 status", "--address"), ("ctl bucket craete b", "create"), ("dump --format jsno", "json")]:
+                            ("ctl --adress a:1 status", "--address"), ("ctl bucket craete b", "create"), ("dump --format jsno", "json"),
+                            ("ctl explain", "crema explain")]:
             self.assertIn(f'did you mean "{guess}"?', self.said(*line.split(), code=2), line)
         for line in ["zzzzzz", "get k -x", "get k --zzzzzz=hunter2"]:
             self.assertNotRegex(self.said(*line.split(), code=2), "did you mean|hunter2")

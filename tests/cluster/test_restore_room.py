@@ -132,4 +132,5 @@ class Room(BackupCase):
         for words in ("restore", source.directory / "saved"), ("load", source.directory / "keys.jsonl"):
             self.assertRegex(self.crema(target, *words, code=1)[1], "of disk space.*nothing was")
         self.assertEqual(target["n1"].ask("DBSIZE"), 0)
-        self.crema(target, "restore", source.directory / "saved", "--bucket", "text", "--dry-run")
+        told, _ = self.crema(target, "restore", source.directory / "saved", "--bucket", "text", "--dry-run")
+        self.assertIn(b"this was a dry run", told)

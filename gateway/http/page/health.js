@@ -4,9 +4,9 @@ let trouble = null; // Why there is nothing newer, and since when.
 
 function showHealth() {
   const classes = {ok: "good", warning: "warn", failing: "bad", note: ""};
-  const before = last ? " Below is what it said before." : "";
+  const detail = time => last ? `Its last answer, which is shown below, came at ${time}.` : `This page has tried since ${time}.`;
   const verdict = !trouble ? last.status.verdict : {level: "failing", summary: trouble.what, findings: [
-    {level: "failing", text: `This has been so since ${clock(trouble.since)}.${before}`}]};
+    {level: "failing", text: detail(clock(trouble.since))}]};
   const level = classes[verdict.level], sign = {good: "✓", warn: "!", bad: "✕"}[level];
   const since = x => x.age_ms === undefined ? "" : `since ${moment(new Date(last.at - x.age_ms))}`;
   const lines = verdict.findings.map(x => [classes[x.level], x.text, since(x)]);
@@ -26,7 +26,7 @@ function showHealth() {
 
 function showTrouble(what) {
   const node = last ? last.status.node : "The node";
-  trouble = {what: `${node} ${what}`, since: trouble ? trouble.since : new Date()};
+  trouble = {what: `${node} ${what}`, since: trouble?.since ?? new Date(last?.at ?? Date.now())};
   showHealth();
 }
 
