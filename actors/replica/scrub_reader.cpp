@@ -4,6 +4,7 @@
 #include "actors/replica/session_checks.hpp"
 #include "base/key_sample.hpp"
 #include "base/listed_range.hpp"
+#include "protocol/changes/repair_mark.hpp"
 #include "protocol/sync/scrub.hpp"
 #include "storage/stored_rows.hpp"
 
@@ -110,10 +111,14 @@ result<scrub_states> scrub_reader::read_keys(const scrub_read& request, const an
 /// The keys of all writes that were learned since the clock was `then`; nothing, if that cannot be told.
 result<std::optional<scrub_reader::key_set>> scrub_reader::keys_since(const held_vnode& at,
                                                                       const dot_clock& then) const {
+  auto known = then;
+  for (const auto& x : at.node.clock().ranges())
+    if (protocol::is_repair_id(x.replica)) // The marks of the scrub's earlier repairs are no writes.
+      known.add(x);
   // A copy that is being made has read some keys already, and would not be told. The log must say all that was learned.
-  if (at.copying || vnodes_.reports() < at.copied_until || !then.covers(at.trimmed) || !at.node.clock().covers(then))
+  if (at.copying || vnodes_.reports() < at.copied_until || !known.covers(at.trimmed) || !at.node.clock().covers(then))
     return std::nullopt;
-  auto learned = at.node.clock().missing_from(then);
+  auto learned = at.node.clock().missing_from(known);
   if (protocol::count(learned) > vnode_table::page_dots_max())
     return std::nullopt;
   std::set<std::string> found;
