@@ -109,6 +109,7 @@ class Causal(ClusterCase):
         for db in (0, FEED):
             self.assertEqual(cluster["n1"].ask("SET", "question", "an old one", db=db), "OK")
         wait_until(lambda: cluster["n3"].ask("GET", "question", db=FEED) == b"an old one", 10 * SLOWNESS, "n3 has the first question")
+        wait_until(lambda: not any(x.status()["counters"]["vnodes_incomplete"] for x in cluster), 60 * SLOWNESS, "all nodes are filled")
         network.cut(2)
         cluster.wait_down("n3", 10 * SLOWNESS)
         wait_until(lambda: not cluster["n3"].sees("n1", "up") and not cluster["n3"].sees("n2", "up"), 10 * SLOWNESS, "n3 is alone")

@@ -129,7 +129,8 @@ class Items(FeedCase):
 
     def test_a_large_convergent_key_comes_with_its_changed_members_on_request(self):
         node = self.feeding("boards", size=1)["n1"]
-        self.write(node, 0, [("SADD", "many", *range(20_000))])
+        for first in range(0, 20_000, 1000):
+            self.write(node, 0, [("SADD", "many", *range(first, first + 1000))])
         cursor = node.ask("KV.CHANGES", "$")[0]
         self.write(node, 0, [("SADD", "many", "new"), ("SREM", "many", 7)])
         self.assertEqual(node.ask("KV.CHANGES", cursor)[1], [[b"large", b"many", b"n1"]])

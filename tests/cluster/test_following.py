@@ -104,15 +104,17 @@ class Backups(FollowCase):
 
     def test_a_point_has_only_the_changed_members_of_a_large_convergent_key(self):
         cluster = self.feeding("boards")
-        node, names, states = cluster["n1"], [os.urandom(8).hex() for _ in range(20_000)], []
+        node, names, states = cluster["n1"], [os.urandom(8).hex() for _ in range(10_000)], []
 
         def save(*commands):
             self.write(node, 0, commands)
             self.crema(cluster, "ctl", "sync-point")
             states.append((contents(node.port), node.ask("PEXPIRETIME", "hash")))
             return json.loads(self.crema(cluster, "backup", "saved", "--json", "--keep", 5)[0])["bytes"]
-        pairs = [word for i, name in enumerate(names) for word in (i, name)]
-        whole = save(("HSET", "hash", *reversed(pairs)), ("SADD", "set", *names), ("ZADD", "zset", *pairs))
+        for first in range(0, len(names), 500):
+            pairs = [word for i in range(first, first + 500) for word in (i, names[i])]
+            self.write(node, 0, [("HSET", "hash", *reversed(pairs)), ("SADD", "set", *pairs[1::2]), ("ZADD", "zset", *pairs)])
+        whole = save(("HSET", "hash", "first", 1))
         for commands in ([("HSET", "hash", names[0], "new", b"\xff", b"\xfe"), ("SADD", "set", "new"), ("ZINCRBY", "zset", 0.5, names[7])],
                          [("HDEL", "hash", *names[:3]), ("SREM", "set", "new", names[5]), ("ZREM", "zset", names[7])],
                          [("EXPIRE", "hash", 5000)], [("HINCRBY", "hash", names[9], 2), ("PERSIST", "hash")]):
@@ -164,7 +166,8 @@ class Backups(FollowCase):
     def test_old_points_are_thinned_and_the_rest_is_whole(self):
         cluster = self.feeding("plain", "one", "boards", size=1)
         node = cluster["n1"]
-        self.write(node, 2, [("SADD", "large", *range(20_000))])
+        for first in range(0, 20_000, 1000):
+            self.write(node, 2, [("SADD", "large", *range(first, first + 1000))])
         follower = self.start(cluster, "backup", "saved", "--follow", "--every", "1s", "--keep-for", "1s,1h,1h,1h", "--quiet")
         for round_number in range(3):
             for db, name in enumerate(("plain", "one")):

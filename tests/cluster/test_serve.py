@@ -270,7 +270,7 @@ class Growing(ClusterCase):
         self.assertEqual(second.wait_exit(), 2)
         self.assertIn("wrong cluster secret", second.log_text())
         twin = run_serve("--bind", "127.0.0.1", "--port", free_serve_port(), cwd=first.cwd)
-        self.assertIn("is used by another `crema serve`", twin.stdout)
+        self.assertIn("is used by a running `crema serve`", twin.stdout)
         self.assertIn("choose another --port", run_serve("--bind", "127.0.0.1", "--port", first.port, cwd=second.cwd).stdout)
 
         first.kill()

@@ -109,7 +109,7 @@ class ServeTools(ClusterCase):
         settings.write_text(json.dumps({"tls": {"peers": "require", "clients": "allow"}}))
         self.crema(first, "tls", "init", "--config", settings, "--address", first.address)
         self.crema(first, "tls", "add", first.address, "--force")
-        self.assertIn("used by another", self.crema(first, "rebuild", "--dir", first.dir, code=1))
+        self.assertIn("Stop that node", self.crema(first, "rebuild", "--dir", first.dir, code=1))
         for node in nodes:
             node.terminate()
             node.options += ["--config", str(settings)]
