@@ -16,7 +16,7 @@ CODES = ("BUSY|CAUSALLOST|CAUSALWAIT|CROSSSLOT|DENIED|DRAINED|ERR|EXECABORT|NOAU
          "|OOM|TIMEOUT|TOOBIG|UNKILLABLE|WRONGPASS|WRONGTYPE")
 # As gateway/dispatch/errors.cpp says it; all others are ERR.
 CODE_OF = {"timeout": "TIMEOUT", "unknown_outcome": "TIMEOUT", "no_quorum": "NOQUORUM", "incomplete": "NOQUORUM", "busy": "BUSY",
-           "too_big": "TOOBIG", "unseen": "CAUSALWAIT", "no_space": "OOM"}
+           "too_big": "TOOBIG", "unseen": "CAUSALWAIT", "no_space": "OOM", "not_allowed": "NOPERM"}
 AMONG_NODES = {"behind", "late", "stale_epoch"}  # The coordinator asks another node then.
 LITERAL = re.compile(r'"((?:[^"\\]|\\.)*)"')
 FIRST = re.compile(rf"-?(?:{CODES}) ")
