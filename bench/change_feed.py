@@ -22,8 +22,7 @@ from measure import wait_until_idle
 from turns import Row, cpu_of, ratio_in_turns, shuffled
 
 BUCKETS: dict[str, dict[str, object]] = {
-    "one partition": {"mode": "strong", "transactions": "bucket"}, "sharded": {"mode": "strong"}, "eventual": {"r": 2, "w": 2},
-    "crdt": {"r": 2, "w": 2, "conflict": "crdt"}}
+    "one partition": {"mode": "strong", "transactions": "bucket"}, "sharded": {"mode": "strong"}, "eventual": {"r": 2, "w": 2}}
 WITHOUT_FEED, WITH_FEED = 0, 1
 CHANGES_OF_POINT, DELAY_SAMPLES, TIMEOUT = 1000, 100, 1800
 FOLLOW = ("dump", "--follow", "--until-caught-up", "--cursor-file", "place", "--format", "resp")
