@@ -30,11 +30,11 @@ public:
 
   int run() {
     if (!open())
-      return failed(backups_.error());
+      return end_at_start(failed(backups_.error()));
     // A restart must not end the backups of all buckets because one has got keys without a feed.
     auto has_followed = any_of(backups_.points(), [](const backup_point& x) { return x.tier != 0; });
     if (auto ready = has_followed ? result<void>{} : check_feeds(); !ready)
-      return failed(ready.error().text);
+      return end_at_start(failed(ready.error().text));
     for (auto is_first = true; !interrupted(); is_first = false) {
       auto due = clock::now() + std::chrono::seconds{o_.every_s};
       if (auto damage = patrol_.visit(backups_); !damage.empty()) {
@@ -46,7 +46,7 @@ public:
       backup_run{of_point_, backups_, *check_, summary}.run();
       const auto& point = summary.point;
       if (is_first && point.number == 0)
-        return summary.errors.tell();
+        return end_at_start(summary.errors.tell());
       if (interrupted() && !point.complete)
         break;
       tell(summary);
@@ -63,6 +63,13 @@ public:
 
 private:
   using clock = std::chrono::steady_clock;
+
+  /// Tells the cluster of the failure, as a single backup does. @returns the exit code.
+  int end_at_start(int code) const {
+    if (o_.buckets.empty() && !backups_.is_in_use() && !interrupted())
+      report_outcome(o_.nodes, {}, o_.late_after_s);
+    return code;
+  }
 
   result<void> check_feeds() const {
     pipeline nodes{o_.nodes, std::chrono::seconds{o_.patience_s}, 0};

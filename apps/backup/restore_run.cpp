@@ -247,7 +247,7 @@ bool restore_run::are_empty() {
       all = refuse(fmt::format(
           "bucket {0} has keys already, and nothing was changed (allowed: --overwrite, which replaces those that the "
           "backup has, and leaves the others; --exact, which also removes the others; --missing, which writes only the "
-          "keys that it lacks; --bucket {1} --into NAME; or an empty bucket: 'crema ctl bucket drop {0}')",
+          "keys that it lacks; --bucket {1} --into NAME; or a FLUSHDB in that bucket first)",
           step.into, step.saved->name()));
   }
   return all;

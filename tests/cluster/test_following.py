@@ -228,6 +228,7 @@ class Backups(FollowCase):
         self.write(cluster["n1"], 0, [("SET", "a", 1)])
         for tool in (["backup", "saved"], ["dump"]):
             self.assertIn("bucket set plain keep_changes_s=", self.crema(cluster, *tool, "--follow", code=1)[1])
+        wait_until(lambda: cluster["n1"].status().get("backup", {}).get("outcome") == "failed", SOON, "the status tells of it")
 
 
 class OnS3(ServerCase):
