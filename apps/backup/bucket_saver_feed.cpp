@@ -38,7 +38,7 @@ bool is_saved_before(const std::string& a, const std::string& b) {
   return is_page_name(a) != is_page_name(b) ? is_page_name(a) : a < b;
 }
 
-/// @param name of the first of the records.
+/// Selects the keys whose heads refer to pages. @param name the name of the first record; the other names follow it.
 std::vector<std::string> paged_keys_of(std::vector<std::string>::const_iterator name, const resp_reply& records) {
   std::vector<std::string> keys;
   for (const auto& item : records.elements) {

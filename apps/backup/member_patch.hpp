@@ -13,7 +13,7 @@ namespace crema::cli {
 
 struct member_patch {
   std::string type;        ///< "hash", "set" or "zset".
-  uint64_t expires_at = 0; ///< Of the key.
+  uint64_t expires_at = 0; ///< The expiry time of the whole key; 0: none.
   /// The value of a field, the score of a member, or an empty text in a set. Nothing: the member does not exist.
   std::map<std::string, std::optional<std::string>> members{};
 

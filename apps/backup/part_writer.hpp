@@ -51,7 +51,7 @@ private:
   std::string name_, error_;
   bool is_whole_;
   std::optional<patch_bases> bases_;
-  uint64_t collection_bytes_ = 0; ///< Of the last key.
+  uint64_t collection_bytes_ = 0; ///< The bytes that are written of the present collection.
   std::unique_ptr<open_part> open_;
   std::vector<saved_part> parts_;
   std::string unfinished_key_;             ///< The collection whose last line is still to come; empty: none.

@@ -29,7 +29,7 @@ std::string with_guess(const std::string& problem, const std::string& guess) {
   return guess.empty() ? problem : problem + ", did you mean \"" + guess + "\"?";
 }
 
-/// A command that was typed without its family, such as `jobs`, or with one too many comes before any other spelling.
+/// A correct name in the wrong place, as in `jobs` or `ctl explain`, is suggested before any similar spelling.
 std::string nearest_command(const CLI::App& family, const std::string& word) {
   if (const auto* above = family.get_parent())
     for (const auto* x : commands_of(*above))

@@ -1,5 +1,5 @@
-// What a consumer of the change feed has of the large keys of a crdt bucket. Like a continuous backup, it reads only
-// the members that an item names, if it has the others.
+// A feed consumer's copies of the large keys of a crdt bucket. Like a continuous backup, the consumer reads only the
+// changed members of a key that it already has.
 #pragma once
 
 #include "apps/simulation/world/world.hpp"
@@ -19,7 +19,7 @@ private:
   struct collection {
     commands::value_type type{};
     std::map<std::string, std::string> members{};
-    protocol::dot_clock clock{}; ///< Of the vnode from which it was read.
+    protocol::dot_clock clock{}; ///< The owner's vnode clock at the time of the read.
   };
   static std::optional<collection> read(const world& w, size_t node, vnode_id id, const std::string& key);
 

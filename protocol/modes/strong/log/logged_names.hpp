@@ -23,7 +23,7 @@ struct logged_names {
   std::vector<mention> names; ///< In the order of the log.
   log_place end;
   bool has_flush = false;  ///< The next entry after `end` belongs to a flush.
-  bool has_repair = false; ///< That entry marks a repair.
+  bool has_repair = false; ///< The next entry after `end` is a repair mark (repair_mark_name).
 };
 
 /// Reads up to `names_max` distinct names, and no entry after `upto`. @pre loss_at() is none.
