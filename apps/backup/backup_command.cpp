@@ -42,8 +42,7 @@ int make_backup(const backup_options& options) {
   auto code = report_run(options, summary);
   if (backups.is_in_use()) // The other run reports its own outcome.
     return code;
-  // A job for some buckets must not hide that the job for the others fails.
-  if (!options.buckets.empty() && (summary.point.number == 0 || !summary.point.left_out.empty())) {
+  if (!counts_for_status(options.buckets, summary.point)) {
     if (options.late_after_s)
       std::cerr << "--late-after has no effect, because the cluster's status shows only runs that have all buckets\n";
     return code;

@@ -66,7 +66,7 @@ private:
 
   /// Tells the cluster of the failure, as a single backup does. @returns the exit code.
   int end_at_start(int code) const {
-    if (o_.buckets.empty() && !backups_.is_in_use() && !interrupted())
+    if (counts_for_status(o_.buckets, {}) && !backups_.is_in_use() && !interrupted())
       report_outcome(o_.nodes, {}, o_.late_after_s);
     return code;
   }
@@ -169,7 +169,8 @@ private:
       for (const auto& text : problems.empty() ? std::vector<std::string>{"the points are complete again"} : problems)
         std::cerr << moment_in_words(ms_since_1970()) << ": " << harmless(text) << "\n";
     auto state = state_of(x);
-    if (x.left_out.empty() && (std::exchange(reported_state_, state) != state || clock::now() > report_due_)) {
+    if (counts_for_status(o_.buckets, x) &&
+        (std::exchange(reported_state_, state) != state || clock::now() > report_due_)) {
       auto due_s = o_.late_after_s ? 0 : std::max<uint64_t>(due_min_s, uint64_t{3} * o_.every_s);
       report_outcome(o_.nodes, x, o_.late_after_s, due_s);
       report_due_ =

@@ -98,7 +98,7 @@ result<void> bucket_saver::save_page(snapshot_scan& scan) {
       keys.push_back(x.key);
     }
   keys_ += listed.size();
-  CREMA_CHECK(scan.read(keys, [&](size_t i, resp_reply& item) {
+  CREMA_CHECK(scan.read(scan.snapshot(), keys, [&](size_t i, resp_reply& item) {
     if (collection_export::applies_to(item))
       return save_collection(&scan, *changed[i], item);
     write_reply(*changed[i], item);
@@ -110,22 +110,33 @@ result<void> bucket_saver::save_page(snapshot_scan& scan) {
 
 result<void> bucket_saver::save_collection(snapshot_scan* from, const looked_at& x, resp_reply& read) {
   write_gone(static_cast<size_t>(&x - page_.data()));
-  collection_export parts{nodes_, from != nullptr ? from->snapshot() : open_snapshot{}, x.key, read};
+  auto write = [&](collection_part&& part) {
+    auto is_last = part.last;
+    return out_.write({x.key, read.elements[0].text, {}, std::move(part)}) && (is_last || after_page_(0));
+  };
+  CREMA_TRY(auto fault,
+            read_parts({nodes_, from != nullptr ? from->snapshot() : open_snapshot{}, x.key, read}, from, write));
+  if (fault)
+    could_not_read(x, fault->text);
+  else
+    ++changed_;
+  return {};
+}
+
+result<std::optional<failure>> bucket_saver::read_parts(collection_export parts, snapshot_scan* scan,
+                                                        const std::function<bool(collection_part&&)>& take) {
   for (auto more = true; more;) {
     auto part = parts.next();
     if (!part && (has_snapshot_ended(part.error()) || is_cluster_lost(part.error())))
       return unexpected{part.error()};
-    if (!part) {
-      could_not_read(x, part.error().text);
-      return {};
-    }
+    if (!part)
+      return std::optional{part.error()};
     more = !part->last;
-    CREMA_CHECK(checked(out_.write({x.key, read.elements[0].text, {}, std::move(*part)}) && (!more || after_page_(0))));
-    if (more && from != nullptr)
-      CREMA_CHECK(from->keep_open());
+    CREMA_CHECK(checked(take(std::move(*part))));
+    if (more && scan != nullptr)
+      CREMA_CHECK(scan->keep_open());
   }
-  ++changed_;
-  return {};
+  return std::nullopt;
 }
 
 bool bucket_saver::save_key_by_key(bucket_scan& scan) {

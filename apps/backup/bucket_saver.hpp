@@ -12,6 +12,7 @@
 #include "protocol/changes/change.hpp"
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -66,6 +67,10 @@ private:
   result<void> save_page(snapshot_scan& scan);
   /// @param from null if `read` has the whole collection.
   result<void> save_collection(snapshot_scan* from, const looked_at& x, resp_reply& read);
+  /// Passes each part to `take`, which returns false to stop. @param scan is kept open meanwhile, unless it is null.
+  /// @returns the reason if only this collection cannot be read.
+  result<std::optional<failure>> read_parts(collection_export parts, snapshot_scan* scan,
+                                            const std::function<bool(collection_part&&)>& take);
   bool compare(const std::vector<std::string>& listed);
   bool ask_versions(bucket_scan& scan);
   bool read_changed(bucket_scan& scan);
@@ -83,6 +88,9 @@ private:
   /// @param names in the order of the backup. @param checks_pages leaves out the keys whose pages do not fit together.
   result<void> save_named(snapshot_scan& scan, const open_snapshot& from, const std::vector<std::string>& names,
                           bool checks_pages);
+  /// @returns the keys that cannot be read, each with the reason.
+  result<std::map<std::string, std::string>> find_broken_keys(snapshot_scan& scan, const open_snapshot& from,
+                                                              const std::vector<std::string>& keys);
   void write_change(protocol::change&& x, std::string version);
   /// @returns false if the key has to be saved as a whole.
   bool save_patch(bucket_scan& scan, const protocol::change& x);

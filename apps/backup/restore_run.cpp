@@ -2,6 +2,7 @@
 
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/moment.hpp"
+#include "apps/backup/point_choice.hpp"
 #include "apps/backup/users.hpp"
 #include "apps/ctl/shard_command.hpp"
 #include "apps/ctl/status_table.hpp"
@@ -32,15 +33,6 @@ room_check::existing_keys fate_of_existing_keys(const restore_options& o) {
 
 const char* mode_option(const restore_options& o) {
   return o.missing ? " --missing" : o.exact ? " --exact" : o.overwrite ? " --overwrite" : "";
-}
-
-/// Passes over the backups of other buckets that `crema backup --bucket` has made.
-const backup_point* newest_for(const archive& backups, const std::string& bucket) {
-  const auto& all = backups.points();
-  auto found = std::find_if(all.rbegin(), all.rend(), [&bucket](const backup_point& x) {
-    return x.complete && (bucket.empty() || x.left_out.empty() || x.find_bucket(bucket) != nullptr);
-  });
-  return found != all.rend() ? &*found : backups.newest_complete();
 }
 
 /// @param bucket empty: all of the cluster.
@@ -139,7 +131,11 @@ saved_key_list restore_run::list_of(const restore_step& step) {
 }
 
 bool restore_run::prepare() {
-  if (!(o_.at_ms ? choose_point_by_time(*o_.at_ms) : choose_point()) || !is_whole() || !count_keys())
+  auto chosen = choose_point(archive_, o_);
+  if (!chosen)
+    return refuse(chosen.error().text);
+  point_ = *chosen;
+  if (!is_whole() || !count_keys())
     return false;
   if (!nodes_.open())
     return refuse(nodes_.why());
@@ -155,50 +151,6 @@ bool restore_run::prepare() {
     return false;
   auto may_write = o_.missing ? can_fill_in() : o_.exact ? can_make_exact(*status) : o_.overwrite || are_empty();
   return may_write && has_room();
-}
-
-bool restore_run::choose_point() {
-  point_ = o_.at == 0 ? newest_for(archive_, o_.bucket) : archive_.find(o_.at);
-  auto known = archive_.complete_ones();
-  const auto& damaged = archive_.damaged();
-  if (auto meant = o_.at != 0 ? damaged.find(o_.at) : damaged.upper_bound(point_ != nullptr ? point_->number : 0);
-      meant != damaged.end())
-    return refuse(meant->second + ", and nothing was changed" +
-                  (known.empty() ? "" : " (allowed: --at one of " + known + ")"));
-  if (point_ != nullptr && point_->complete)
-    return true;
-  auto wanted = o_.at == 0 ? "no complete backup" : fmt::format("no complete backup {}", o_.at);
-  return refuse(fmt::format("{} has {}{}", o_.directory, wanted, known.empty() ? "" : " (there are: " + known + ")"));
-}
-
-/// A backup may show any write from before its end. One that could not read a bucket has an older state of it.
-bool restore_run::choose_point_by_time(uint64_t at_ms) {
-  const backup_point *first = nullptr, *partial = nullptr;
-  for (const auto& x : archive_.points()) {
-    const auto* saved = o_.bucket.empty() ? nullptr : x.find_bucket(o_.bucket);
-    if (!x.complete || (saved == nullptr && !o_.bucket.empty() && !x.left_out.empty()))
-      continue;
-    first = first != nullptr ? first : &x;
-    if (x.ended_ms <= at_ms)
-      ((saved != nullptr ? saved->is_partial() : x.is_partial()) ? partial : point_) = &x;
-  }
-  if (point_ == nullptr)
-    point_ = std::exchange(partial, nullptr);
-  auto wanted = moment_with_zone(at_ms);
-  if (point_ == nullptr)
-    return refuse(fmt::format("{} has no backup that had ended by {}{} (`crema backup {} --list` shows them)",
-                              o_.directory, wanted,
-                              first != nullptr ? "; the first ended at " + moment_with_zone(first->ended_ms + 999) : "",
-                              shell_word(o_.directory)));
-  if (!o_.quiet || o_.dry_run)
-    std::cout << fmt::format("--at is {}: backup {} began at {}, which is {} s earlier, and had ended by then\n",
-                             wanted, point_->number, moment_with_zone(point_->begun_ms),
-                             (at_ms - std::min(at_ms, point_->begun_ms)) / 1000);
-  if (partial != nullptr && partial->number > point_->number)
-    std::cerr << fmt::format("warning: the later backups up to {} are partial, and are passed over\n", partial->number);
-  if (auto next = archive_.damaged().upper_bound(point_->number); next != archive_.damaged().end())
-    std::cerr << "warning: " << next->second << ", and may have been closer to that time\n";
-  return true;
 }
 
 bool restore_run::count_keys() {

@@ -23,8 +23,6 @@ public:
 private:
   /// All that may refuse, before anything is changed. @returns false, and has noted why; so do the others.
   bool prepare();
-  bool choose_point();
-  bool choose_point_by_time(uint64_t at_ms);
   bool count_keys();
   bool is_whole();
   bool are_empty();

@@ -91,7 +91,7 @@ result<snapshot_dumper::outcome> snapshot_dumper::dump(snapshot_scan& scan) {
       return outcome::changed;
     std::vector<std::string> keys;
     std::transform(first_new, page.end(), std::back_inserter(keys), [](const auto& x) { return x.key; });
-    auto read = scan.read(keys, [&](size_t i, resp_reply& item) {
+    auto read = scan.read(scan.snapshot(), keys, [&](size_t i, resp_reply& item) {
       return write_key(scan, keys[i], item).transform([&] { written_.add(*first_new++); });
     });
     if (!out_.end_page(written_.cursor())) // Also after a failure, because a pipe cannot take keys back.

@@ -44,11 +44,7 @@ public:
   result<std::vector<listed_key>> next(uint32_t count);
   /// Takes an item of the reply to KV.SNAPSHOT FETCH.
   using reply_fn = std::function<result<void>(size_t index, resp_reply& item)>;
-  /// Calls `answered` for each key, in order. @pre The keys are of the last page.
-  result<void> read(const std::vector<std::string>& keys, const reply_fn& answered) {
-    return read(snapshot(), keys, answered);
-  }
-  /// The same for keys of any open snapshot.
+  /// Calls `answered` for each key, in order. @pre The snapshot has listed the keys.
   result<void> read(const open_snapshot& from, const std::vector<std::string>& keys, const reply_fn& answered);
   /// The snapshot of the last page.
   const open_snapshot& snapshot() const { return left_.front(); }
