@@ -60,7 +60,7 @@ void run_reset(call& c) {
   c.client.read_from.reset();
   c.client.quorums.reset();
   c.client.log_out();
-  c.client.select(c.env.view().default_bucket());
+  c.client.select(c.env.view().starting_bucket());
   c.reply.simple("RESET");
 }
 

@@ -14,7 +14,7 @@ namespace crema::gateway::resp {
 client_state::client_state(environment& shared, statistics& of_thread, request_port& port, connection& owner,
                            const pipeline& output, client_info details)
     : env(shared), stats(of_thread), info(std::move(details)), port_(port), owner_(owner), output_(output),
-      view_(&env.view()), bucket_(&view_->default_bucket()), route_(&route_of(*bucket_)),
+      view_(&env.view()), bucket_(&view_->starting_bucket()), route_(&route_of(*bucket_)),
       timed_as_(stats.by_bucket.place_of(bucket_->name)), users_version_(env.users_version()),
       last_us_(env.steady_us()) {
   info.db = bucket_->db;

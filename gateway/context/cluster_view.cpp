@@ -57,6 +57,10 @@ std::string cluster_view::check_group(std::string_view name) const {
 cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
   view.buckets = protocol::listed_buckets(ring);
+  if (auto id = protocol::parse_whole<bucket_id>(ring.settings.text_of(protocol::setting::dropped_db_0));
+      id && view.find_db(0) == nullptr)
+    view.dropped_db_0 =
+        protocol::bucket{.name = "0", .id = *id, .mode = protocol::bucket_mode::strong, .in_one_partition = true};
   for (const auto& m : ring.members)
     view.nodes.push_back({m.name, m.host, m.resp_port, m.id, m.is_vacated(), m.weight});
   for (const auto& g : ring.groups)

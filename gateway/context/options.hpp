@@ -60,7 +60,9 @@ struct cluster_view {
              a.is_vacated == b.is_vacated && a.weight == b.weight;
     }
   };
-  std::vector<protocol::bucket> buckets; ///< Not empty. Connections start in the one with db 0, or the first.
+  std::vector<protocol::bucket> buckets; ///< Not empty.
+  /// Stands for the bucket of db 0 after its drop. No node knows it, so requests for its keys fail.
+  std::optional<protocol::bucket> dropped_db_0;
   std::vector<node> nodes;
   std::vector<std::string> groups; ///< The names of the replica groups.
   /// Of the default bucket: by partition `copies` places in `nodes`, the one to ask first in front. Empty: not known.
@@ -79,7 +81,10 @@ struct cluster_view {
   const protocol::bucket* find_bucket(bucket_id id) const;
   /// The same, or the bucket that has replaced it in a sharding job.
   const protocol::bucket* find_or_follow(bucket_id id) const;
+  /// The bucket with db 0, or else the first.
   const protocol::bucket& default_bucket() const;
+  /// Where a connection starts.
+  const protocol::bucket& starting_bucket() const { return dropped_db_0 ? *dropped_db_0 : default_bucket(); }
   /// An error text if there is no such replica group; else empty.
   std::string check_group(std::string_view name) const;
 };

@@ -150,6 +150,8 @@ constexpr const char* events = "notify-keyspace-events";
 /// The budget that the dbs of `crema serve` share, in bytes, and its policy. Defaults are not stored.
 constexpr const char* maxmemory = "maxmemory";
 constexpr const char* maxmemory_policy = "maxmemory-policy";
+/// The id of the bucket that had db 0, from its drop until another bucket gets that db.
+constexpr const char* dropped_db_0 = "dropped-db-0";
 constexpr const char* library_prefix = "library/"; ///< Before the name of a library of FUNCTION LOAD.
 } // namespace setting
 

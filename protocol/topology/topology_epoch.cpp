@@ -48,9 +48,17 @@ void note_kept_changes(const ring& now, ring& after) {
     }
 }
 
+/// In a cluster that has never had a db 0, connections start in another bucket. After a drop they must not.
+void note_dropped_db_0(const ring& now, ring& after) {
+  auto has_db_0 = [](const bucket& b) { return b.db == 0; };
+  if (const auto* had = first_where(now.buckets, has_db_0); (had != nullptr) != any_of(after.buckets, has_db_0))
+    after.settings = after.settings.with({{setting::dropped_db_0, had != nullptr ? std::to_string(had->id) : ""}});
+}
+
 } // namespace
 
 void review_buckets(const ring& now, ring& after) {
+  note_dropped_db_0(now, after);
   review_sharding(now, after);
   std::erase_if(after.roles, [&](const auto& x) { return after.find_bucket(x.first.bucket) == nullptr; });
   if (!after.joint() && !after.unsettled.empty())

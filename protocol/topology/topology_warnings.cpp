@@ -86,7 +86,8 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     result.push_back(std::move(risk));
   for (const auto& b : now.buckets)
     if (after.find_bucket(b.id) == nullptr)
-      result.push_back("bucket " + b.name + " is dropped with all that is in it, at once and for good");
+      result.push_back("bucket " + b.name + " is dropped with all that is in it, at once and for good" +
+                       (b.db == 0 ? ". Clients that select no other db get errors until a bucket has db 0 again" : ""));
   for (const auto& b : after.buckets) {
     const auto* before = now.find_bucket(b.id);
     auto wanted = numbers_to_be(after, b);
