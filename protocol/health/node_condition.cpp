@@ -230,7 +230,7 @@ copy_counts count_copies(const ring& ring, const bucket& bucket, const node_fact
 std::set<std::string> zones_without_quorum(const ring& ring, const bucket& bucket, const node_facts& facts,
                                            const std::map<vnode_id, std::set<node_id>>& incomplete) {
   auto able = fit_members(facts);
-  if (bucket.has_primaries() || able.size() == ring.members.size())
+  if (bucket.has_primaries() || (able.size() == ring.members.size() && facts.damaged.empty()))
     return {};
   std::map<std::string, node_id> coordinators; // One for each zone.
   for (const auto& m : ring.members)

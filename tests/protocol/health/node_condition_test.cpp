@@ -36,6 +36,12 @@ protected:
 
 } // namespace
 
+TEST_F(NodeCondition, APartitionThatIsDamagedAtAllOwnersLacksItsQuorum) {
+  facts.damaged = {a, b, c};
+  EXPECT_TRUE(zones_without_quorum(cluster, cluster.buckets[0], facts, {{{0, 3}, {a}}}).empty());
+  EXPECT_EQ(zones_without_quorum(cluster, cluster.buckets[0], facts, {{{0, 3}, {a, b, c}}}).size(), 1U);
+}
+
 TEST_F(NodeCondition, OneUnfitPeerIsLeftOutAndChangesNothingElse) {
   facts.unfit_peers = {{b, "the disk hangs"}, {c, ""}};
   EXPECT_EQ(now().why_not_healthy(), "");
