@@ -2,7 +2,7 @@
 #pragma once
 
 #include "apps/backup/archive.hpp"
-#include "apps/backup/key_restorer.hpp"
+#include "apps/backup/restore_options.hpp"
 
 namespace crema::cli {
 

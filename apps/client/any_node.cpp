@@ -4,8 +4,11 @@
 #include "apps/client/redis_url.hpp"
 #include "apps/client/socket_address.hpp"
 #include "apps/cluster/cluster_command.hpp"
+#include "apps/ctl/ctl_client.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "base/text.hpp"
+#include "config/loose_json.hpp"
+#include "config/schema.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -55,6 +58,20 @@ result<void> read_nodes(std::string_view text, std::vector<address>& nodes) {
     CREMA_CHECK(read_node(word, nodes));
   }
   return {};
+}
+
+/// Empty unless SELECT has failed for an unknown bucket, and the user may see the status.
+std::string advice_on_bucket(resp_client& client, const std::string& wanted, const std::string& error) {
+  std::string ignored; // The error of SELECT stands without advice.
+  auto is_unknown = error.contains("no such bucket") || error.contains("out of range");
+  auto status = is_unknown ? ask(client, {"KV.STATUS"}, ignored) : std::nullopt;
+  if (!status)
+    return {};
+  std::vector<std::string> names;
+  for (const auto& b : config::list_in(status->tree, "buckets"))
+    names.push_back(config::text_in(b, "name"));
+  auto guess = error.contains("no such bucket") ? config::nearest(wanted, names) : "";
+  return (guess.empty() ? "" : ", did you mean \"" + guess + "\"?") + " (`crema ctl bucket list` shows the buckets)";
 }
 
 } // namespace
@@ -127,7 +144,8 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
         return client;
       }
       auto subject = first.front() == "KV.READY" ? to_string(where) + " is not ready: " : "";
-      give_up(reply ? subject + without_code(reply->text) : client->error());
+      auto advice = reply && first.front() == "SELECT" ? advice_on_bucket(*client, first.back(), reply->text) : "";
+      give_up(reply ? subject + without_code(reply->text) + advice : client->error());
     } else {
       found_ = found_ || !client->error().starts_with("cannot connect"); // TLS or the login has failed.
       give_up(client->error());

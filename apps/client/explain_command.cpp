@@ -37,7 +37,7 @@ std::string expiry_in_words(const json& value) {
 }
 
 std::string value_in_words(const json& replica) {
-  constexpr size_t shown_max = 32;
+  constexpr size_t shown_max = 32, siblings_shown_max = 2;
   auto holds = text_in(replica, "holds");
   if (holds.empty() || holds == "nothing" || holds == "tombstone" || holds == "change")
     return holds.empty() ? "?" : "(" + holds + ")";
@@ -46,6 +46,7 @@ std::string value_in_words(const json& replica) {
     return fmt::format("{}, {}, about {}{}", holds, protocol::number(number_in(replica, "elements"), "element"),
                        protocol::bytes_in_words(number_in(replica, "bytes")),
                        values.empty() ? "" : expiry_in_words(values.front()));
+  values.resize(std::min(values.size(), siblings_shown_max));
   auto text = joined(values, " | ", [](const json& x) {
     auto beginning = text_in(x, "text");
     auto shown = beginning.size() <= shown_max ? '"' + beginning + '"'

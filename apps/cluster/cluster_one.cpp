@@ -12,8 +12,9 @@ namespace {
 
 int tell_unknown(const cluster_options& options, const std::string& name, const char* cure) {
   auto known = joined(nodes_ever_started(options.dir));
-  return misused(fmt::format("no node {} was ever started from {} (allowed: {}{})", name, options.dir,
-                             known.empty() ? "none" : known, cure));
+  return misused(fmt::format("no node {} was ever started from {} (allowed: {}{}){}", name, options.dir,
+                             known.empty() ? "none" : known, cure,
+                             known.empty() ? ". The nodes of `crema serve` are started by that command" : ""));
 }
 
 /// The same options for one node, with the file that it is to run with; nothing, and says why, if there is none for it.

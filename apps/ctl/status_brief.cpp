@@ -122,7 +122,8 @@ void summarize_transactions(json& status) {
 void show_sizes(json& status) {
   if (!status.contains("partitions_in_use")) // The node is of an older release.
     return;
-  status["partitions"] = number_in(status, "partitions_in_use");
+  if (auto used = number_in(status, "partitions_in_use"), all = number_in(status, "partitions"); used < all)
+    status["partitions"] = fmt::format("{} of {} in use", used, all);
   status.erase("partitions_in_use");
   auto buckets = list_in(status, "buckets"), members = list_in(status, "members");
   std::transform(buckets.begin(), buckets.end(), buckets.begin(), with_sizes_in_words);

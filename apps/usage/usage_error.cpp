@@ -2,11 +2,14 @@
 
 #include "apps/usage/command_line.hpp"
 #include "apps/usage/option_facts.hpp"
+#include "base/containers.hpp"
 #include "base/text.hpp"
 #include "config/schema.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+
+#include <map>
 
 namespace crema::cli {
 
@@ -61,7 +64,13 @@ std::string explain_unknown_word(const CLI::App& command, const std::string& wor
     if (!x->get_lnames().empty())
       names.push_back(x->get_name());
   auto name = word.substr(0, word.find('=')); // The value may be a password.
-  return with_pointer_to_help(with_guess("unknown option \"" + name + "\"", nearest_word(name, names)), command);
+  static const std::map<std::string, std::string> of_redis_cli{{"-p", "--address"},     {"--port", "--address"},
+                                                               {"--host", "--address"}, {"-u", "--address"},
+                                                               {"-n", "--bucket"},      {"--db", "--bucket"}};
+  auto guess = value_or(of_redis_cli, name, {});
+  return with_pointer_to_help(
+      with_guess("unknown option \"" + name + "\"", contains(names, guess) ? guess : nearest_word(name, names)),
+      command);
 }
 
 std::string explain_parse_error(const CLI::App& command, const std::string& error) {
@@ -75,9 +84,15 @@ std::string explain_parse_error(const CLI::App& command, const std::string& erro
       if (!allowed.empty() && std::find(allowed.begin(), allowed.end(), word) == allowed.end())
         return fmt::format(
             "{} (allowed: {})",
-            with_guess(option->get_name() + ": \"" + word + "\" is unknown", nearest_word(word, allowed)),
+            with_guess((option->get_positional() ? "\"" : option->get_name() + ": \"") + word + "\" is unknown",
+                       nearest_word(word, allowed)),
             joined(allowed));
   }
+  constexpr std::string_view unconverted = "Could not convert: "; // CLI11 goes on with "--wait = 1m".
+  if (auto is = error.find(" = "); error.starts_with(unconverted) && is != std::string::npos)
+    return with_pointer_to_help(fmt::format("\"{}\" is not a value that {} takes", error.substr(is + 3),
+                                            error.substr(unconverted.size(), is - unconverted.size())),
+                                command);
   return with_pointer_to_help(error, command);
 }
 

@@ -55,8 +55,9 @@ bool has_queued_write(const transaction& multi) {
 bool is_held_by_pause(pause_mode mode, const client_state& client, const command& spec, const argument_views& args) {
   if (client.user() == nullptr || client.info.on_sentinel_port)
     return false;
-  if (mode == pause_mode::all) // Unlike in Redis, an operator can still log in and end the pause.
-    return !spec.has(flag::no_auth) && spec.name != "client|unpause";
+  if (mode == pause_mode::all) // Unlike in Redis, an operator can still log in, see the pause and end it.
+    return !spec.has(flag::no_auth) && spec.name != "client|unpause" && spec.name != "kv.status" &&
+           spec.name != "config|get";
   if (spec.has(flag::runs_script))
     return script_may_write(client.env, spec, args[1]);
   return spec.has(flag::ends_transaction) ? has_queued_write(client.multi) : counts_as_write(spec);

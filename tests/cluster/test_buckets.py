@@ -1,9 +1,11 @@
 """Buckets that are created, changed and dropped while the cluster runs (`crema ctl bucket`)."""
 
 import json
+import subprocess
 
+import resp
 import workload
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, wait_until
 
 KEYS = 1_000
 CHANGE = 60.0 * SLOWNESS  # A change is done within this.
@@ -121,6 +123,34 @@ class Buckets(ClusterCase):
             with node.client(db="events") as client:
                 self.assertIsNone(client.call("GET", "key-1"))
                 self.assertEqual(client.call("DBSIZE"), 0)
+
+    def test_the_clients_of_a_dropped_db_0_reach_no_other_bucket(self):
+        node = self.cluster(1, buckets=[{"name": "first", "db": 0, "n": 1}, {"name": "other", "db": 1, "n": 1}])["n1"]
+        self.assertEqual(node.ask("SET", "k", "of db 1", db=1), "OK")
+        self.assertIn("select no other db get errors", self.bucket(node, "drop", "first", "--yes"))
+        node.terminate()
+        node.start().wait_ready()
+        with node.client() as client:
+            for command in ("GET", "k"), ("SET", "k", "lost"), ("HSET", "k", "a", 1), ("DBSIZE",), ("SCAN", 0), ("FLUSHDB",):
+                self.assertIsInstance(client.call(*command), resp.Error, command)
+            self.assertEqual(client.pipeline([("SELECT", 1), ("GET", "k"), ("RESET",), ("PING",)]), ["OK", b"of db 1", "RESET", "PONG"])
+            self.assertIsInstance(client.call("GET", "k"), resp.Error)
+            self.assertIn(b"redis_version", client.call("INFO", "everything"))
+            self.bucket(node, "create", "again", "db=0")
+            wait_until(lambda: client.call("SET", "k", "of db 0") == "OK", CHANGE, "the client has the new db 0")
+        self.assertEqual([node.ask("GET", "k", db=db) for db in (0, 1)], [b"of db 0", b"of db 1"])
+
+    def test_without_a_db_0_in_the_file_clients_start_in_the_first_bucket(self):
+        node = self.cluster(1, buckets=[{"name": "only", "db": 3, "n": 1}])["n1"]
+        self.assertEqual(node.ask("SET", "k", 1), "OK")
+        self.assertEqual(node.ask("GET", "k", db=3), b"1")
+
+    def test_a_mistyped_bucket_gets_a_suggestion(self):
+        node = self.cluster(1, buckets=[{"name": "shop", "n": 1}])["n1"]
+        for command in "get", "explain":
+            done = subprocess.run([BINARY, command, "k", "--bucket", "shpo", "--address", f"127.0.0.1:{node.port}"],
+                                  capture_output=True, text=True, timeout=CHANGE, check=False)
+            self.assertIn('did you mean "shop"?', done.stderr)
 
     def test_a_file_is_applied_as_a_plan(self):
         cluster = self.cluster(3)

@@ -57,10 +57,14 @@ class Usage(CommandLine):
         for line, guess in [("bakcup", "backup"), ("ctl stauts", "status"), ("ctl --json stauts", "status"), ("help ctl rnig", "ring"),
                             ("jobs", "ctl jobs"), ("get k --adress a:1", "--address"), ("put --adress=a:1", "--address"),
                             ("ctl --adress a:1 status", "--address"), ("ctl bucket craete b", "create"), ("dump --format jsno", "json"),
-                            ("ctl explain", "crema explain")]:
+                            ("ctl explain", "crema explain"), ("get k --port 1", "--address"), ("get k -n 1", "--bucket")]:
             self.assertIn(f'did you mean "{guess}"?', self.said(*line.split(), code=2), line)
         for line in ["zzzzzz", "get k -x", "get k --zzzzzz=hunter2"]:
             self.assertNotRegex(self.said(*line.split(), code=2), "did you mean|hunter2")
+
+    def test_errors_hide_the_notation_of_the_parser(self):
+        self.assertIn('crema: "delete" is unknown', self.said("ctl", "bucket", "delete", "x", code=2))
+        self.assertIn('"soon" is not a value that --wait takes', self.said("ctl", "ok-to-stop", "--wait", "soon", code=2))
 
     def test_help_is_a_command_too(self):
         for words in [(), ("ctl",), ("ctl", "plan"), ("put",), ("status",)]:

@@ -51,6 +51,8 @@ class Replicas(FeedCase):
         wait_until(lambda: node.status()["verdict"]["level"] == "ok", SOON, "all is well")
         node.ask("CLIENT", "PAUSE", 600_000, "WRITE")
         self.assertEqual(node.status()["verdict"]["summary"], "clients are paused; writes wait")
+        node.ask("CLIENT", "PAUSE", 600_000, "ALL")
+        self.assertIn("clients are paused", node.ctl("status").stdout)
         node.ask("CLIENT", "UNPAUSE")
         self.assertEqual(node.status()["verdict"]["level"], "ok")
 

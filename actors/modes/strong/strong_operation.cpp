@@ -2,6 +2,7 @@
 
 #include "base/bytes.hpp"
 #include "base/error_words.hpp"
+#include "base/text.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/primary/waiting_requests.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
@@ -435,8 +436,12 @@ std::string strong_operation::cause_of_delay() const {
     return primary + (x.usable ? "has too many requests in flight" : "cannot be reached: " + x.why);
   if (would_be_left_open(*known))
     return primary + "cannot go on without an owner that stops";
-  if (!refusal_.empty())
-    return primary + "refuses: " + refusal_;
+  if (!refusal_.empty()) {
+    auto down = context_.peers.ring().owners_of(partition, *bucket);
+    std::erase_if(down, [this](node_id x) { return x == context_.peers.self() || context_.peers[x].usable; });
+    auto names = joined(down, ", ", [this](node_id x) { return context_.env->name_of(x) + " down"; });
+    return primary + "refuses: " + refusal_ + (down.empty() ? "" : " (" + names + ")");
+  }
   if (!waits_for_.empty())
     return primary + "waits for " + waits_for_;
   return primary + "has not answered in time: it is busy, as with slow scripts, or waits for its disk" +
