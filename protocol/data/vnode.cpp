@@ -26,9 +26,18 @@ std::optional<timestamp> due_of(const lww_view& x) {
   return x.tombstone ? std::optional{x.time} : due_at(x.time, x.expires_at);
 }
 
+/// An emptied sibling stores its deadline in seconds. Read as milliseconds, that is a time in 1970, so the sibling has
+/// expired on every clock. Its removal still waits for the real deadline, before which a renewal may have been made.
+constexpr expiry_ms ms_per_second = 1000, emptied_expiry_max = UINT32_MAX;
+
+template <class Bytes>
+expiry_ms deadline_of(const basic_sibling<Bytes>& x) {
+  return x.value.empty() && x.expires_at <= emptied_expiry_max ? x.expires_at * ms_per_second : x.expires_at;
+}
+
 template <class Bytes>
 std::optional<timestamp> due_of(const basic_sibling<Bytes>& x) {
-  return due_at(x.last_write().time, x.expires_at);
+  return due_at(x.last_write().time, deadline_of(x));
 }
 
 /// Queues the times at which an object's tombstone, expired values and past may be removed. Each sibling has its own
@@ -330,7 +339,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   result.past_stays = !x->past.empty() && due == past_due;
   auto had_values = !x->siblings.empty();
   std::erase_if(x->siblings, [&](const sibling& s) {
-    return expired(s.expires_at, expired_ms) && clock_.contains(s.id) && s.amended_by.time <= horizon;
+    return expired(deadline_of(s), expired_ms) && clock_.contains(s.id) && s.amended_by.time <= horizon;
   });
   x->amendments.clear();
   strip(*x, clock_);
@@ -350,19 +359,20 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
 
 std::optional<std::string> vnode::emptied(std::string_view stored, uint64_t now_ms) const {
   auto has_changed = false;
-  auto empty = [&](auto& x) {
+  auto empty = [&](auto& x, expiry_ms long_ago) {
     if (x.value.empty() || !expired(x.expires_at, now_ms))
       return;
     x.value = {};
-    x.expires_at = 1;
+    x.expires_at = long_ago;
     has_changed = true;
   };
   std::string object;
   if (auto x = rule_ == conflict_rule::lww ? decode_lww(stored) : std::nullopt) {
-    empty(*x);
+    empty(*x, 1);
     object = has_changed ? encode_lww(*x) : "";
   } else if (auto all = view_siblings(stored)) {
-    std::for_each(all->siblings.begin(), all->siblings.end(), empty);
+    for (auto& s : all->siblings)
+      empty(s, (s.expires_at + ms_per_second - 1) / ms_per_second);
     object = has_changed ? encode_siblings(*all) : "";
   }
   return has_changed ? std::optional{std::move(object)} : std::nullopt;

@@ -100,7 +100,7 @@ private:
   template <class Stored>
   static bool has_value_of(const Stored& x, const write_record& w) {
     return (x.value == w.value && x.expires_at == w.expires_at) ||
-           (w.expires_at != 0 && x.value.empty() && x.expires_at == 1);
+           (w.expires_at != 0 && x.value.empty() && x.expires_at != 0 && x.expires_at <= UINT32_MAX);
   }
   /// Null: the clock knows no amendment of this sibling.
   const write_record* latest_amendment(const write_record& w) const {

@@ -69,6 +69,16 @@ TEST(Vnode, OnlyTheExpiredSiblingsAreEmptied) {
   EXPECT_EQ(a.values("k"), (values{"", "stays"}));
 }
 
+TEST(Vnode, AnEmptiedSiblingStaysUntilRenewalsFromBeforeItsDeadlineHaveArrived) {
+  test_replica a(siblings, 1);
+  a.give("k", "renewed elsewhere", noon, nullptr, 6000);
+  EXPECT_TRUE(a.node.adopt("k", a.node.emptied(a.sink.stored("k"), noon_ms + 11'000).value_or(""), a.sink));
+  EXPECT_TRUE(expired(view_siblings(a.sink.stored("k"))->siblings.at(0).expires_at, noon_ms))
+      << "on a clock that is behind";
+  EXPECT_FALSE(a.node.clean(a.sink.stored("k"), noon, noon + 1, noon_ms + 5999).erase);
+  EXPECT_TRUE(a.node.clean(a.sink.stored("k"), noon, noon + 1, noon_ms + 7000).erase);
+}
+
 TEST(Vnode, LwwKeepsTheLatestInWhateverOrderDeltasCome) {
   test_replica a(lww, 1);
   test_replica b(lww, 2);
