@@ -101,7 +101,11 @@ void login::identify(const exchange& of, const std::function<void(client)>& then
 
 acl::user_ptr present_user(const resp::environment& env, const acl::user& who) {
   auto now = env.users()->successor_of(who);
-  if (now != nullptr)
+  auto is_kept = [&now](const std::string& password) { return contains(now->passwords, password); };
+  auto has_lost_login = now == nullptr || !now->enabled ||
+                        (!now->needs_no_password &&
+                         (who.needs_no_password || (!who.passwords.empty() && none_of(who.passwords, is_kept))));
+  if (!has_lost_login)
     return now;
   auto deleted = std::make_shared<acl::user>(acl::user{who.name});
   deleted->generation = who.generation;

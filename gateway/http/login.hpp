@@ -35,7 +35,8 @@ private:
   node_calls& node_; // Brings what the poller for passwords says back to the server's loop.
 };
 
-/// For a request that goes on for long: its user as it is now. A deleted one has no rights.
+/// For a request that goes on for long: its user as it is now. A user that is deleted or disabled, or whose passwords
+/// have all been replaced, has no rights, because no CLIENT KILL ends an HTTP request.
 acl::user_ptr present_user(const resp::environment& env, const acl::user& who);
 /// @returns why `who` may not see this page.
 std::optional<problem> may_see(const acl::user& who, page what);

@@ -1,6 +1,8 @@
 """The change feed, over RESP and HTTP."""
 
+import base64
 import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -97,6 +99,18 @@ class Items(FeedCase):
             waiting.socket.sendall(resp.encode(("KV.CHANGES", cursor, "BLOCK", 0, "MATCH", "none")))
             self.crema(cluster, "ctl", "bucket", "set", "plain", "keep_changes_s=0")
             self.assert_error(waiting.read_reply(), "ERR", "has no change feed")
+
+    def test_a_long_poll_tells_nothing_once_its_user_is_locked_out(self):
+        node = self.feeding("one", size=1)["n1"]
+        for rules in ["off"], ["resetpass", ">new"]:
+            self.write(node, 0, [("ACL", "SETUSER", "ann", "reset", "on", ">old", "~*", "+@read")])
+            login = {"Authorization": "Basic " + base64.b64encode(b"ann:old").decode()}
+            cursor = ask(node, "GET", "/buckets/one/changes?cursor=$", **login).json()["cursor"]
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.entry["http_port"], timeout=SOON)) as poll:
+                poll.request("GET", f"/buckets/one/changes?wait_ms=300000&cursor={cursor}", headers=login)
+                self.assertEqual(ask(node, "GET", "/buckets/one/changes?cursor=$", **login).status, 200)
+                self.write(node, 0, [("ACL", "SETUSER", "ann", *rules), ("SET", "secret", 1)])
+                self.assertIn(poll.getresponse().status, (401, 403))
 
     def test_http_has_the_same_feed(self):
         node = self.feeding("one", size=1)["n1"]
