@@ -16,9 +16,15 @@ struct listed_user {
   std::string name;
   std::vector<std::string> rules; ///< The words of ACL SETUSER.
 
-  bool needs_no_login() const {
-    auto has = [this](const char* word) { return contains(rules, word); };
-    return has("on") && has("nopass");
+  bool needs_no_login() const { return contains(rules, "on") && contains(rules, "nopass"); }
+  bool may_do_everything() const {
+    return contains(rules, "~*") && contains(rules, "+@all") && none_of(rules, [](const std::string& x) {
+             return x.starts_with('-') || (x.starts_with("bucket:") && x != "bucket:*");
+           });
+  }
+  /// True if this default user admits clients without a password to more than the one of the backup did.
+  bool is_more_open_than(const listed_user& saved) const {
+    return needs_no_login() && (!saved.needs_no_login() || (may_do_everything() && !saved.may_do_everything()));
   }
 };
 
@@ -143,7 +149,7 @@ std::vector<std::string> restore_users(pipeline& nodes, const backup_point& poin
     auto changes = renumber_rules(user, dbs, taken);
     auto known = there.find(user.name);
     auto exists = known != there.end();
-    if (exists && !(user.name == "default" && known->second.needs_no_login() && !user.needs_no_login())) {
+    if (exists && !(user.name == "default" && known->second.is_more_open_than(user))) {
       if (known->second.rules != user.rules)
         kept.push_back(user.name);
       continue;
@@ -155,7 +161,9 @@ std::vector<std::string> restore_users(pipeline& nodes, const backup_point& poin
   user_loader loader{nodes, failed_ones};
   auto made = loader.create(missing.data(), missing.size());
   if (closing && loader.set(*closing)) // This comes last, because the password ends this client's access.
-    notes.emplace_back("clients now have to log in, as in the cluster that was backed up");
+    notes.emplace_back(closing->needs_no_login()
+                           ? "clients that do not log in now have the rights that they had in the backup"
+                           : "clients now have to log in, as in the cluster that was backed up");
   if (made > 0)
     notes.push_back("users restored: " + std::to_string(made));
   if (!kept.empty())

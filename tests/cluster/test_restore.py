@@ -36,6 +36,13 @@ class Users(BackupCase):
             client.call("AUTH", "app", "any")
             self.assertEqual([client.call("SELECT", db) == "OK" for db in (1, 2, 3)], [False, True, False])
 
+    def test_clients_without_a_login_get_no_more_rights_than_in_the_backup(self):
+        source, target = (self.cluster(1, buckets=buckets("default"), partitions=8) for _ in range(2))
+        source["n1"].ask("ACL", "SETUSER", "default", "-flushdb")
+        self.crema(source, "backup", "saved")
+        self.assertIn("do not log in now have the rights", self.crema(target, "restore", source.directory / "saved")[1])
+        self.assert_error(target["n1"].ask("FLUSHDB"), "NOPERM")
+
     def test_many_users_take_few_epochs(self):
         source, target = (self.cluster(1, buckets=buckets("default"), partitions=8) for _ in range(2))
         self.assertEqual(source["n1"].ask("KV.ACL", "".join(f"user u{i} on nopass ~u{i}:* +@read\n" for i in range(3000))), "OK")
