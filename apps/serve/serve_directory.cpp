@@ -50,6 +50,7 @@ std::string encode_record(const serve_record& x) {
   if (x.password)
     tree["requirepass"] = *x.password;
   tree["settings"] = x.settings;
+  tree["later_values"] = x.later_values;
   tree["users"] = x.users;
   tree["users_hash"] = x.users_hash;
   tree["has_begun_load"] = x.has_begun_load;
@@ -72,6 +73,9 @@ std::optional<serve_record> decode_record(const std::string& text) {
   const auto& settings = config::field_in(*tree, "settings");
   for (const auto& setting : settings.items())
     x.settings[setting.key()] = config::text_in(settings, setting.key().c_str());
+  const auto& later_values = config::field_in(*tree, "later_values");
+  for (const auto& line : later_values.items())
+    x.later_values[line.key()] = config::texts_in(later_values, line.key().c_str());
   x.users = config::texts_in(*tree, "users");
   x.users_hash = config::text_in(*tree, "users_hash");
   x.has_begun_load = config::field_in(*tree, "has_begun_load") == true;

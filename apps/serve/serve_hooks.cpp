@@ -330,6 +330,8 @@ result<void> serve_hooks::watch(const node_view& node) {
   }
   const std::lock_guard lock{record_mutex_};
   note_members(ring);
+  if (compared_epoch_ != ring.epoch && settings_->note_later_values(ring, directory_.record))
+    save_record();
   compare_settings(ring);
   auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories, node.stall), ring,
                                           node.is_up, node.rejecting);

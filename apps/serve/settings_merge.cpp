@@ -1,5 +1,6 @@
 #include "apps/serve/settings_merge.hpp"
 
+#include "base/containers.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "gateway/acl/passwords.hpp"
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::cli::serving {
 
@@ -123,7 +125,7 @@ bool needs_login(const acl::stored_users& users) {
 }
 
 settings_merge::settings_merge(given_settings given, const serve_record& before, const protocol::ring& at_start)
-    : given_(std::move(given)), at_start_(values_in_ring(at_start)) {
+    : given_(std::move(given)), at_start_(values_in_ring(at_start)), later_values_(before.later_values) {
   read_lines();
   if (!before.joins && !protocol::is_served(at_start)) // All lines of a founder count as added.
     return;
@@ -191,6 +193,8 @@ std::vector<protocol::user_change> settings_merge::changes_for(const protocol::r
     auto was_changed_meanwhile = ring.members.size() > 1 && stored != entry_or_empty(at_start_, name);
     if (held_back_.contains(name) || was_changed_meanwhile || !is_edited(name) || line_means(name, stored))
       continue;
+    if (any_of(value_or(later_values_, name, {}), [&](const std::string& x) { return line_means(name, x); }))
+      continue; // Another node or a command has made this edit already, and a later change has replaced it.
     auto given = entry_or_empty(lines_, name), user = user_of_line(name);
     if (name == password_line && lines_.contains(default_user_line)) // `user default` overrides requirepass.
       continue;
@@ -313,6 +317,25 @@ void settings_merge::note_in(serve_record& record) const {
   record.settings.erase(password_line);
   record.users.clear();
   record.users_hash.clear();
+  record.later_values.clear();
+}
+
+bool settings_merge::note_later_values(const protocol::ring& ring, serve_record& record) {
+  constexpr size_t names_max = 1000, values_max = 8; // Further names are not noted, and the oldest values go.
+  auto before = std::exchange(noted_, values_in_ring(ring));
+  auto has_noted = false;
+  for (const auto& name : names_in_either(before, noted_)) {
+    auto value = entry_or_empty(noted_, name);
+    if ((name != password_line && user_of_line(name).empty()) || value == entry_or_empty(before, name) ||
+        (record.later_values.size() >= names_max && !record.later_values.contains(name)))
+      continue;
+    auto& values = record.later_values[name];
+    if (values.size() == values_max)
+      values.erase(values.begin());
+    values.push_back(std::move(value));
+    has_noted = true;
+  }
+  return has_noted;
 }
 
 } // namespace crema::cli::serving

@@ -2,7 +2,8 @@
 // holds for each setting, each user and the password (docs/reference/configuration.md):
 //
 //   A start stores the lines that were added, changed or removed since the node last read its configuration, unless
-//   the cluster has changed that value while the node was away. A node that joins has no such lines.
+//   the cluster has changed that value while the node was away. A node that joins has no such lines. Nor does a start
+//   store a user or a password that the cluster has had since then, and has replaced.
 //
 // Invariants: a configuration that asks for a login never leaves the cluster open, a removed line never opens it, and
 // no start removes its last administrator unless the configuration has none, or lowers the budget below the data that
@@ -55,6 +56,9 @@ public:
   texts_by_setting differences_from(const protocol::ring& ring) const;
   /// Records the lines that the next start compares its configuration with.
   void note_in(serve_record& record) const;
+  /// Adds the users and the password that have changed since the last call to serve_record::later_values.
+  /// @returns false if there are none.
+  bool note_later_values(const protocol::ring& ring, serve_record& record);
 
 private:
   void read_lines();
@@ -69,7 +73,9 @@ private:
   given_settings given_;
   texts_by_setting lines_, last_lines_; // The configuration now and at the last start, with values as in the ring.
   texts_by_setting at_start_;           // The ring's values.
-  std::set<std::string> held_back_;     // Edits that this start does not store. The next one tries again.
+  texts_by_setting noted_{at_start_};   // The ring's values at the last note_later_values().
+  std::map<std::string, std::vector<std::string>> later_values_; // As the last run has recorded them.
+  std::set<std::string> held_back_; // Edits that this start does not store. The next one tries again.
   mutable std::map<std::string, std::pair<std::string, bool>> compared_; // The last result of line_means(), by name.
 };
 

@@ -166,6 +166,19 @@ TEST(SettingsMerge, TheRecordOfAnOlderReleaseTellsWhetherItsUsersWereEdited) {
   EXPECT_EQ(differing(file_with(""), ring), "user v");
 }
 
+TEST(SettingsMerge, AStartDoesNotRepeatAnEditThatTheClusterHasReplaced) {
+  auto [ring, record] = founded{"user u on"};
+  settings_merge running{file_with("user u on"), record, ring};
+  auto before = ring.users;
+  for (const auto& users : {founded{"user u on;user carl on >c"}.ring.users, before}) {
+    ring.users = users;
+    EXPECT_TRUE(running.note_later_values(ring, record));
+  }
+  EXPECT_FALSE(running.note_later_values(ring, record));
+  EXPECT_TRUE(settings_merge(file_with("user u on;user carl on >c"), record, ring).changes_for(ring).empty());
+  EXPECT_EQ(settings_merge(file_with("user u on;user carl on >other"), record, ring).changes_for(ring).size(), 1U);
+}
+
 TEST(SettingsMerge, APostponedBudgetIsStoredByTheNextStart) {
   auto [ring, record] = founded{""};
   settings_merge merge{file_with("maxmemory 1"), record, ring};
