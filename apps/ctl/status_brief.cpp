@@ -193,6 +193,7 @@ json brief_status(json status) {
                                  "clients_paused",
                                  "clients_paused_ms",
                                  "certificate_left_ms",
+                                 "unusable_tls_files",
                                  "busy_scripts",
                                  "at_maxclients",
                                  "tombstones",

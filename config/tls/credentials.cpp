@@ -208,6 +208,7 @@ std::optional<credentials::news> credentials::refresh() {
     auto found = check(how_, files_, node_);
     auto why = found.problems.empty() ? read() : config::to_string("tls", found.problems.front());
     seen_ = std::move(state); // Told once.
+    has_unusable_files_ = !why.empty();
     if (!why.empty())
       return news{"the new certificate cannot be used, and the old one stays: " + why, true};
     warned_ = 0;

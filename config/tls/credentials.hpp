@@ -4,6 +4,7 @@
 #include "config/cluster_config.hpp"
 #include "config/tls/certificate.hpp"
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -53,6 +54,8 @@ public:
 
   /// When the certificate ends, or before it an authority above it.
   std::time_t ends_at() const;
+  /// True if refresh() has refused the files as they are now.
+  bool has_unusable_files() const { return has_unusable_files_; }
 
   /// Looks whether the files have changed, and reads them. What cannot be used leaves everything as it was.
   /// @returns what is to be logged, if there is something: as a warning, if it is `bad`.
@@ -73,6 +76,7 @@ private:
   std::vector<std::string> seen_, last_look_; ///< state_of_files(): when they were read last, and when looked at.
   chain_end end_;
   std::time_t warned_ = 0;
+  std::atomic<bool> has_unusable_files_ = false;
   mutable std::mutex mutex_;
   context_ptr peers_, clients_;
 };

@@ -26,6 +26,8 @@ public:
   virtual std::string log_level() const { return "info"; }
   /// As tls::credentials::ends_at(); 0 if the node has no certificate.
   virtual int64_t certificate_ends() const { return 0; }
+  /// True if the TLS files have changed and cannot be used, so that the node would not start with them.
+  virtual bool has_unusable_tls_files() const { return false; }
   /// Raises the limit of open files by `count` above what the node has arranged at its start, if the system allows it.
   /// @returns how many more files the system allows, at most `count`.
   virtual uint64_t allow_more_files(uint64_t count) { return count; }

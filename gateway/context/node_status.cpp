@@ -21,6 +21,8 @@ std::string own_troubles(const resp::environment& env) {
   if (auto end = env.facts().certificate_ends(), left_s = end - static_cast<int64_t>(env.now_ms() / 1000);
       end != 0 && left_s < tls::renew_before_s)
     troubles["certificate_left_ms"] = std::max<int64_t>(left_s < hour_s ? left_s : left_s / hour_s * hour_s, 0) * 1000;
+  if (env.facts().has_unusable_tls_files())
+    troubles["unusable_tls_files"] = true;
   if (auto names = env.facts().slow_peers(); !names.empty())
     troubles["slow_peers"] = names;
   return json_text(troubles);
@@ -49,6 +51,10 @@ std::function<std::string(std::string)> status_completer(resp::environment& env)
       if (auto told = parse_json(value_or(troubles, config::text_in(m, "name"), {}));
           told.is_object() && config::text_in(m, "state") == "up")
         m.update(told);
+    for (const auto& m : config::list_in(tree, "members"))
+      if (m.contains("unusable_tls_files") && tree.contains("stop_check"))
+        tree["stop_check"]["cluster"] =
+            config::text_in(m, "name") + " could not start again, because it cannot use its new TLS files";
     tree["verdict"] = verdict_of(tree);
     return json_text(tree);
   };

@@ -174,6 +174,9 @@ private:
       add(level::warning, name + " is drained", "it serves no clients until `crema ctl undrain " + name + "`");
     if (field_in(m, "at_maxclients") == true)
       add(level::failing, name + " has reached maxclients", "it refuses further clients");
+    if (m.contains("unusable_tls_files"))
+      add(level::warning, name + " cannot use its new TLS files",
+          "it keeps the old ones, and would not start again. Its log has the cause");
     if (auto left = age_in(m, "certificate_left_ms"))
       add(level::warning,
           fmt::format("the certificate of {} {}", name,

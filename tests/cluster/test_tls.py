@@ -270,6 +270,18 @@ class Clients(TlsCase):
         self.assertEqual(crema("tls", "add", "n1", "--config", cluster.file, "--force").returncode, 0)
         wait_until(lambda: shown() != before, 30 * SLOWNESS, "the new certificate is shown")
 
+    def test_files_that_cannot_be_used_are_in_the_verdict_and_fail_the_stop_check(self):
+        cluster = self.prepared(1)
+        node = cluster["n1"]
+        self.use(cluster, node, clients="allow")
+        node.start().wait_ready()
+        authority = next(cluster.directory.glob("**/ca.crt"))
+        good = authority.read_bytes()
+        for content in b"", good:
+            authority.write_bytes(content)
+            wait_until(lambda: ("TLS files" in node.status()["verdict"]["summary"]) != bool(content), 30 * SLOWNESS, "the verdict follows")
+            self.assertEqual("TLS files" in node.ctl("ok-to-stop").stderr, not content)
+
     def test_those_who_say_nothing_or_nonsense_disturb_nobody(self):
         cluster = self.prepared(1)
         node = cluster["n1"]
