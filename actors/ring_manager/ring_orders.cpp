@@ -375,7 +375,7 @@ void on_order(ring_manager_self self, topology_query& x) {
         shown["members"][static_cast<size_t>(m - st.ring().members.data())]["vacating"] = note;
     shown["waiting"] = nlohmann::json::array();
     for (const auto& [name, c] : st.candidates.by_name)
-      if (st.ring().find(name) == nullptr)
+      if (st.ring().find(name) == nullptr && !c.admitted)
         shown["waiting"].push_back({{"name", name}, {"host", c.node.host}, {"peer_port", c.node.peer_port}});
     return tell(shown);
   }

@@ -94,7 +94,7 @@ std::string too_old_for_settings(const ring_manager_state& st, uint16_t version,
   if (names.empty())
     return {};
   return fmt::format("{} has not been seen with this release, which {} "
-                     "(allowed: after it has been upgraded and started, or removed)",
+                     "(allowed: after it has been upgraded and started without peers.message_version, or removed)",
                      names, needed_by);
 }
 

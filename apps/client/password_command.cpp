@@ -100,7 +100,7 @@ int set_password(const ctl_options& options) {
   if (options.json)
     std::cout << "{\"user\":\"" << options.user << "\"}\n";
   else
-    std::cout << "All nodes accept the new password of " << options.user
+    std::cout << "All nodes that are up accept the new password of " << options.user
               << ". To log in, set CREMA_PASSWORD, and CREMA_USER for a user other than default.\n";
   return exit_ok;
 }

@@ -96,7 +96,8 @@ result<void> batch_writer::check_claim(const bucket_facts& bucket, uint64_t sour
   if (options_.merge)
     return {};
   return target_.list_keys(bucket, [&bucket](const command_words& /*keys*/) -> result<bool> {
-    return fail(fmt::format("bucket {} (db {}) is not empty: --flush deletes its keys first, --merge keeps them (for "
+    return fail(fmt::format("bucket {} (db {}) is not empty: --flush deletes its keys first, --merge keeps those that "
+                            "the source lacks (for "
                             "an RDB file or --scan), and --db DB:BUCKET chooses another bucket",
                             bucket.name, bucket.db));
   });

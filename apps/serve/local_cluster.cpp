@@ -161,7 +161,11 @@ void show_children(const std::vector<child_node>& nodes) {
   for (const auto& x : nodes)
     rows.push_back({x.options.name, std::to_string(x.options.port), std::to_string(x.pid), x.page, x.log()});
   std::cout << format_table(rows) << "\nReady to accept connections. ";
-  if (nodes.size() < 3)
+  auto next = std::filesystem::path{nodes.front().options.dir}.replace_filename(fmt::format("n{}", nodes.size() + 1));
+  if (storage::read_identity(data_dir_in(next.string())).record)
+    std::cout << fmt::format(
+        "But {} was not started, and requests can fail if it is still a member: see `crema status`.\n", next.string());
+  else if (nodes.size() < 3)
     std::cout << "Fewer than three nodes do not survive the loss of one.\n";
   else
     std::cout << fmt::format(
