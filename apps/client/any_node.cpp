@@ -6,6 +6,7 @@
 #include "apps/cluster/cluster_command.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/serve/serve_network.hpp"
+#include "base/containers.hpp"
 #include "base/text.hpp"
 #include "config/loose_json.hpp"
 #include "config/schema.hpp"
@@ -60,6 +61,17 @@ result<void> read_nodes(std::string_view text, std::vector<address>& nodes) {
   return {};
 }
 
+/// The files of the nodes that `crema cluster` runs from its default directory.
+std::vector<config::cluster_config> configs_of_running_nodes() {
+  std::vector<config::cluster_config> configs;
+  const auto dir = cluster_options{}.dir;
+  for (const auto& name : nodes_with_pid_file(dir))
+    if (auto process = find_running(dir, name))
+      if (auto loaded = config::load_config(process->config_file); loaded.config) // It may have been edited since.
+        configs.push_back(std::move(*loaded.config));
+  return configs;
+}
+
 /// Empty unless SELECT has failed for an unknown bucket, and the user may see the status.
 std::string advice_on_bucket(resp_client& client, const std::string& wanted, const std::string& error) {
   std::string ignored; // The error of SELECT stands without advice.
@@ -88,32 +100,36 @@ void add_address_option(CLI::App& command, std::vector<address>& nodes, const st
       },
       "Nodes to try in order until one answers, also as redis:// or rediss:// URLs, or the path of a Unix socket "
       "(default: " +
-          to_string(address{}) + ", then a local `crema serve` and the cluster that runs from ./" +
+          to_string(address{}) + ", then either a local `crema serve` or the cluster that runs from ./" +
           cluster_options{}.dir + ")");
   option->type_name("HOST:PORT[,...]")->type_size(1)->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   add_tls_options(command);
 }
 
+/// The nodes are those of one cluster, so that a command never goes on to another cluster when a node is down.
 std::vector<address> nodes_to_ask(const std::vector<address>& given) {
   if (!given.empty())
     return given;
+  const address usual;
   auto nodes = serving::nodes_served_here();
-  // An unused default port has nothing to do with a local `crema serve`, and must not appear in its errors.
-  if (const address usual; nodes.empty() || serving::bind_error({usual.host}, usual.port) == EADDRINUSE) {
-    nodes.erase(std::remove(nodes.begin(), nodes.end(), usual), nodes.end());
-    nodes.insert(nodes.begin(), usual);
+  auto configs = configs_of_running_nodes();
+  auto has_usual = [&usual](const config::cluster_config& x) {
+    return any_of(x.nodes, [&usual](const auto& node) { return address{node.host, node.resp_port} == usual; });
+  };
+  auto is_served = !nodes.empty() && none_of(configs, has_usual);
+  if (!is_served) {
+    nodes.clear();
+    for (const auto& config : configs) {
+      use_tls_of(config);
+      for (const auto& node : config.nodes)
+        if (address where{node.host, node.resp_port}; !contains(nodes, where))
+          nodes.push_back(std::move(where));
+    }
   }
-  const auto dir = cluster_options{}.dir;
-  for (const auto& name : nodes_with_pid_file(dir)) {
-    auto process = find_running(dir, name);
-    if (!process)
-      continue;
-    auto loaded = config::load_config(process->config_file); // May have been edited since: then it is of no help.
-    if (loaded.config)
-      use_tls_of(*loaded.config);
-    for (const auto& node : loaded.config ? loaded.config->nodes : std::vector<config::node_config>{})
-      if (address where{node.host, node.resp_port}; std::find(nodes.begin(), nodes.end(), where) == nodes.end())
-        nodes.push_back(std::move(where));
+  // An unused default port has nothing to do with a local `crema serve`, and must not appear in its errors.
+  if (!is_served || serving::bind_error({usual.host}, usual.port) == EADDRINUSE) {
+    std::erase(nodes, usual);
+    nodes.insert(nodes.begin(), usual);
   }
   return nodes;
 }
@@ -143,9 +159,12 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
         client->set_timeout(timeout_);
         return client;
       }
-      auto subject = first.front() == "KV.READY" ? to_string(where) + " is not ready: " : "";
-      auto advice = reply && first.front() == "SELECT" ? advice_on_bucket(*client, first.back(), reply->text) : "";
-      give_up(reply ? subject + without_code(reply->text) + advice : client->error());
+      auto why = reply ? without_code(reply->text) : client->error();
+      if (reply && first.front() == "KV.READY")
+        why.insert(0, to_string(where) + " is not ready: ");
+      if (reply && first.front() == "SELECT")
+        why += advice_on_bucket(*client, first.back(), reply->text);
+      give_up(why);
     } else {
       found_ = found_ || !client->error().starts_with("cannot connect"); // TLS or the login has failed.
       give_up(client->error());

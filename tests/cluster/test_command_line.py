@@ -151,6 +151,18 @@ class Addresses(CommandLine):
             self.assertIn("cannot connect to 127.0.0.1:6401", self.crema(self.directory(), "get", "greeting", code=1))
             self.crema(cluster.directory, "cluster", "down")
 
+    def test_without_an_address_no_command_goes_on_to_another_cluster(self):
+        with own_namespace(self):
+            cluster = self.local_cluster(first_port=6401)
+            other = subprocess.Popen([BINARY, "serve"], cwd=self.directory(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            self.addCleanup(other.wait)
+            self.addCleanup(other.kill)
+            self.crema(cluster.directory, "ctl", "ok-to-stop", "--wait", 50, "--address", "127.0.0.1:6379")
+            self.crema(cluster.directory, "put", "greeting", "hello")
+            self.crema(cluster.directory, "cluster", "stop", "n1")
+            self.assertEqual(self.crema(cluster.directory, "get", "greeting"), "hello\n")
+            self.crema(cluster.directory, "cluster", "down")
+
 
 class EveryBucket(CommandLine):
     def test_put_get_del_and_the_keyspace(self):
