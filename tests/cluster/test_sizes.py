@@ -45,7 +45,8 @@ class Sizes(ClusterCase):
         self.assertEqual(sum(member["primaries"] for member in status["members"]), 16)
 
         text = last.ctl("status").stdout
-        for line in "partitions +16\n", "unused dbs +4-15\n", r"db3 +3 +strong +10 +97\d\.\d KiB +[\d.]+ +127\.0\.0\.1-", " 25 % ":
+        for line in ("partitions +16 of 256 in use\n", "unused dbs +4-15\n", " 25 % ",
+                     r"db3 +3 +strong +10 +97\d\.\d KiB +[\d.]+ +127\.0\.0\.1-"):
             self.assertRegex(text, line)
         self.assertNotIn("db9", text)
         self.assertIn("db9", last.ctl("status", "--details").stdout)

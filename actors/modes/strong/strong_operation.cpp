@@ -436,16 +436,16 @@ std::string strong_operation::cause_of_delay() const {
     return primary + (x.usable ? "has too many requests in flight" : "cannot be reached: " + x.why);
   if (would_be_left_open(*known))
     return primary + "cannot go on without an owner that stops";
-  if (!refusal_.empty()) {
-    auto down = context_.peers.ring().owners_of(partition, *bucket);
-    std::erase_if(down, [this](node_id x) { return x == context_.peers.self() || context_.peers[x].usable; });
-    auto names = joined(down, ", ", [this](node_id x) { return context_.env->name_of(x) + " down"; });
-    return primary + "refuses: " + refusal_ + (down.empty() ? "" : " (" + names + ")");
-  }
+  auto down = context_.peers.ring().owners_of(partition, *bucket);
+  std::erase_if(down, [this](node_id x) { return x == context_.peers.self() || context_.peers[x].usable; });
+  auto name_of_down = [this](node_id x) { return context_.env->name_of(x) + " down"; };
+  auto who_is_down = down.empty() ? "" : " (" + joined(down, ", ", name_of_down) + ")";
+  if (!refusal_.empty())
+    return primary + "refuses: " + refusal_ + who_is_down;
   if (!waits_for_.empty())
     return primary + "waits for " + waits_for_;
   return primary + "has not answered in time: it is busy, as with slow scripts, or waits for its disk" +
-         (known->in_sync.size() > 1 ? " or for another owner that is in sync" : "");
+         (known->in_sync.size() > 1 ? " or for another owner that is in sync" : "") + who_is_down;
 }
 
 void strong_operation::explain(explanation::fields& summary) const {
