@@ -58,9 +58,12 @@ cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
   view.buckets = protocol::listed_buckets(ring);
   if (auto id = protocol::parse_whole<bucket_id>(ring.settings.text_of(protocol::setting::dropped_db_0));
-      id && view.find_db(0) == nullptr)
-    view.dropped_db_0 =
-        protocol::bucket{.name = "0", .id = *id, .mode = protocol::bucket_mode::strong, .in_one_partition = true};
+      id && view.find_db(0) == nullptr) {
+    auto& dropped = view.dropped_db_0.emplace(view.default_bucket());
+    dropped.name = "0";
+    dropped.id = *id;
+    dropped.db = 0;
+  }
   for (const auto& m : ring.members)
     view.nodes.push_back({m.name, m.host, m.resp_port, m.id, m.is_vacated(), m.weight});
   for (const auto& g : ring.groups)
