@@ -89,6 +89,32 @@ nlohmann::json kept_json(const protocol::ring& ring) {
   return rows;
 }
 
+/// Says how the buckets differ after a plan, as in "set bucket shop: keep_changes_s from 3600 to its default".
+std::vector<std::string> bucket_changes(const protocol::ring& now, const protocol::ring& after) {
+  std::vector<std::string> changes;
+  for (const auto& b : now.buckets)
+    if (after.find_bucket(b.id) == nullptr)
+      changes.push_back("drop bucket " + b.name);
+  for (const auto& b : after.buckets) {
+    const auto* before = now.find_bucket(b.id);
+    if (before == nullptr) {
+      changes.push_back(fmt::format("create bucket {} with db {}", b.name, b.db));
+      continue;
+    }
+    auto from = config::definition_of(*before), to = config::definition_of(b), both = from;
+    both.update(to);
+    for (const auto& field : both.items()) {
+      auto value_in = [&field](const nlohmann::json& x) {
+        return x.contains(field.key()) ? x.at(field.key()).dump() : "its default";
+      };
+      if (value_in(from) != value_in(to))
+        changes.push_back(
+            fmt::format("set bucket {}: {} from {} to {}", b.name, field.key(), value_in(from), value_in(to)));
+    }
+  }
+  return changes;
+}
+
 } // namespace
 
 nlohmann::json to_json(const protocol::bucket& b, bool joint) {
@@ -241,6 +267,7 @@ nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring
   return {{"epoch", now.epoch},
           {"next_epoch", plan.after.epoch},
           {"changes", std::move(changes)},
+          {"bucket_changes", bucket_changes(now, plan.after)},
           {"transfers", std::move(transfers)},
           {"bytes", bytes},
           {"bytes_per_second_max", bytes_per_second},

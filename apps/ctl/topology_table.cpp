@@ -167,7 +167,8 @@ std::string progress_bar(uint64_t done, uint64_t all) {
 std::string format_plan(const json& plan) {
   auto text = fmt::format("plan: epoch {} -> {}{}\n", number_in(plan, "epoch"), number_in(plan, "next_epoch"),
                           plan.contains("forced") ? ", without a majority" : "");
-  add_list(text, "changes", texts_in(plan, "changes"));
+  auto of_job = texts_in(plan, "changes"); // A change of buckets that moves no data starts no job.
+  add_list(text, "changes", of_job.empty() ? texts_in(plan, "bucket_changes") : of_job);
   auto transfers = list_in(plan, "transfers");
   auto bytes_known = any_of(transfers, [](const json& t) { return number_in(t, "bytes") > 0; });
   std::vector<row> moves{{"from", "to", "partitions"}};

@@ -152,6 +152,11 @@ class Buckets(ClusterCase):
                                   capture_output=True, text=True, timeout=CHANGE, check=False)
             self.assertIn('did you mean "shop"?', done.stderr)
 
+    def test_a_plan_names_the_settings_that_a_file_would_take_back(self):
+        cluster = self.cluster(1, buckets=[{"name": "shop", "n": 1}])
+        self.bucket(cluster["n1"], "set", "shop", "keep_changes_s=3600")
+        self.assertIn("set bucket shop: keep_changes_s from 3600 to", cluster["n1"].ctl("apply", str(cluster.file)).stdout)
+
     def test_a_file_is_applied_as_a_plan(self):
         cluster = self.cluster(3)
         cluster["n1"].wait_ready()
