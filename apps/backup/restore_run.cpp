@@ -57,7 +57,8 @@ int restore_run::run() {
   tell_plan();
   tell_marks();
   if (o_.dry_run) {
-    std::cout << "this was a dry run: the checks have passed, and nothing was changed\n";
+    std::cout << "this was a dry run, so nothing was changed. A real run would begin, and could still leave out keys "
+                 "that do not fit a cache\n";
     return exit_ok;
   }
   has_begun_ = is_confirmed_by_operator() && announce("begins");
