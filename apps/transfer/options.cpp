@@ -14,7 +14,7 @@ void add_transfer_options(CLI::App& command, transfer_options& options, const st
     command.add_option("--bucket", options.bucket, about_bucket);
   command
       .add_option("--timeout", options.patience_s,
-                  "Seconds to go on trying, at all nodes, while none can do what is asked")
+                  "Seconds to go on trying each request, at all nodes, while none can do it")
       ->capture_default_str()
       ->check(CLI::Range(1, 86400));
   command
