@@ -119,6 +119,12 @@ rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std:
   return result.ok() ? collected : result;
 }
 
+std::chrono::nanoseconds pause_after(const relief& last, protocol::disk_level now, bool has_shrunk) {
+  constexpr std::chrono::seconds failure_cost{5}; // Each attempt that fails for lack of room leaves a file in level 0.
+  auto is_routine = last.level == protocol::disk_level::low && now == protocol::disk_level::low && !has_shrunk;
+  return last.took * (is_routine ? 19 : 1) + (last.has_failed ? failure_cost : std::chrono::seconds{});
+}
+
 reclaimer::~reclaimer() {
   {
     std::lock_guard<std::mutex> lock{mutex_};
@@ -159,18 +165,19 @@ void reclaimer::run() {
     least_bytes = std::min(least_bytes, bytes);
     auto has_doubled = bytes >= 2 * least_bytes + worth_bytes; // A cache never pauses its removals.
     lock.lock();
-    if (is_low) // The usual steps could need more room than there is.
-      continue;
     auto is_due = has_doubled || std::chrono::steady_clock::now() >= std::min(last_ + pause, first_ + delay_max);
     auto dropped = is_due ? std::exchange(dropped_, {}) : decltype(dropped_){};
     auto erased = is_due ? std::exchange(erased_, {}) : decltype(erased_){};
     lock.unlock();
     auto removed = std::accumulate(erased.begin(), erased.end(), uint64_t{0},
                                    [](uint64_t sum, const auto& x) { return sum + x.second; });
-    static_cast<void>(reclaim(db_, with_shrunk(std::move(dropped), erased), stopping_, removed >= many_removed).ok());
-    static_cast<void>(collect_blob_garbage(db_, blob_bytes(db_) <= blobs_before, stopping_).ok());
-    blobs_before = blob_bytes(db_);
-    compact_due_entries();
+    shrunk_.merge(with_shrunk(std::move(dropped), erased));
+    if (!is_low) { // Otherwise these steps could need more room than there is.
+      static_cast<void>(reclaim(db_, std::exchange(shrunk_, {}), stopping_, removed >= many_removed).ok());
+      static_cast<void>(collect_blob_garbage(db_, blob_bytes(db_) <= blobs_before, stopping_).ok());
+      blobs_before = blob_bytes(db_);
+      compact_due_entries();
+    }
     if (is_due)
       least_bytes = data_file_bytes(db_);
     lock.lock();
@@ -189,20 +196,19 @@ void reclaimer::compact_due_entries() {
     due_deletions_left_ = totals_of_due_files(db_).deletions;
 }
 
-/// It works for a twentieth of the time on a low disk, and for half of the time on a full one.
 bool reclaimer::relieve_disk() {
-  using protocol::disk_level;
-  constexpr std::chrono::seconds failure_cost{5}; // Each attempt that fails for lack of room leaves a file in level 0.
   auto disk = space_ != nullptr ? space_->measure() : protocol::disk_state{};
-  if (disk.level == disk_level::ample)
+  if (disk.level == protocol::disk_level::ample)
     return false;
   auto began = std::chrono::steady_clock::now();
-  if (began < relieved_ + relief_took_ * (disk.level == disk_level::low ? 19 : 1))
+  if (began < relieved_ + pause_after(last_relief_, disk.level, !shrunk_.empty()))
     return true;
   auto done = reclaim_all(db_, disk, stopping_);
+  if (done.ok())
+    shrunk_.clear();
   space_->note_reclaimed();
   relieved_ = std::chrono::steady_clock::now();
-  relief_took_ = relieved_ - began + (done.ok() ? std::chrono::seconds{} : failure_cost);
+  last_relief_ = {disk.level, relieved_ - began, !done.ok()};
   return true;
 }
 

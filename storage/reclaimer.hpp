@@ -33,6 +33,16 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
 /// A second call costs little unless something was written in between.
 rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop);
 
+/// A call of reclaim_all().
+struct relief {
+  protocol::disk_level level = protocol::disk_level::ample; ///< When it began.
+  std::chrono::nanoseconds took{};
+  bool has_failed = false;
+};
+/// The wait before the next call. The calls take a twentieth of the time on a disk that stays low, and otherwise half.
+/// @param has_shrunk enough has been removed since then to be worth a compaction.
+std::chrono::nanoseconds pause_after(const relief& last, protocol::disk_level now, bool has_shrunk = false);
+
 /// Calls reclaim() in the background, when nothing was removed for a while, or the files have doubled in size.
 /// The same thread collects the garbage in blob files, and calls reclaim_all() while the disk is low or full.
 class reclaimer {
@@ -69,10 +79,11 @@ private:
 
   database& db_;
   space_watch* space_;
-  std::map<vnode_id, erasures> history_; ///< Only the background thread uses this and the next three members.
+  std::map<vnode_id, erasures> history_; ///< Only the background thread uses this and the next four members.
   uint64_t due_deletions_left_ = 0;      ///< After their last compaction, because of snapshots or new writes.
   std::chrono::steady_clock::time_point relieved_;
-  std::chrono::steady_clock::duration relief_took_{};
+  relief last_relief_;
+  std::set<vnode_id> shrunk_; ///< These wait for a compaction.
   std::mutex mutex_;
   std::condition_variable woken_;
   bool wants_flush_ = false;

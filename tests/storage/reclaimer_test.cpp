@@ -83,4 +83,14 @@ TEST(Reclaimer, LeavesALittleToLaterCompactions) {
   EXPECT_EQ(file_megabytes(db), before);
 }
 
+TEST(Reclaimer, PausesLongOnlyOnADiskThatStaysLowWithoutRemovals) {
+  using enum protocol::disk_level;
+  using namespace std::chrono_literals;
+  EXPECT_EQ(pause_after({full, 4s}, low), 4s);
+  EXPECT_EQ(pause_after({exhausted, 1s, true}, low), 6s);
+  EXPECT_EQ(pause_after({low, 4s}, full), 4s);
+  EXPECT_EQ(pause_after({low, 4s}, low), 76s);
+  EXPECT_EQ(pause_after({low, 4s}, low, true), 4s);
+}
+
 } // namespace crema::storage::testing::reclaimer_test
