@@ -98,9 +98,12 @@ protocol::monotonic request_peers::compare_paces() {
 
 std::vector<node_id> request_peers::owners_of(partition_id partition, protocol::copies n) const {
   auto nodes = ring_->owners_of(partition, n);
-  auto place = [this](node_id node) {
+  const auto& disks = env_->shared->disks;
+  auto place = [this, &disks, any_is_full = disks.any_is_full()](node_id node) {
     const auto& x = (*this)[node];
-    return std::tuple{x.relayed,
+    auto misses_writes = any_is_full && disks.level_of(node) == protocol::disk_level::exhausted;
+    return std::tuple{misses_writes,
+                      x.relayed,
                       x.drained,
                       x.is_late,
                       x.is_straggler,

@@ -93,7 +93,7 @@ public:
   /// From now on other nodes come first. Who asks for much at a time asks few of them, in few messages.
   void next_turn() { ++turn_; }
   /// The owners of a partition in the order in which to ask them: the nearest first, but stragglers, drained and
-  /// relayed ones last.
+  /// relayed ones last, and after them those whose disks take no more writes.
   std::vector<node_id> owners_of(partition_id partition, protocol::copies n) const;
   /// `n` owners in the order of the ring, then the fallbacks of this zone, then the others.
   const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n) const;

@@ -249,7 +249,10 @@ class FullDisk(ClusterCase):
         for db in range(len(BUCKETS)):
             self.assertEqual([node.ask("SET", node.name, "new", db=db, timeout=SOON) for node in cluster], ["OK"] * 3)
         self.assertEqual(n3.ask("DEL", *pages, timeout=SOON), len(pages))
-        wait_until(lambda: self.levels(n1) == ["ample"] * 3, SOON, "n3 has room", 0.1)
+        try:
+            wait_until(lambda: self.levels(n1) == ["ample"] * 3, SOON, "n3 has room", 0.1)
+        except AssertionError as error:
+            self.fail(f"{error}: {self.levels(n1)}, {n3.status()['counters']['disk_room_bytes']} bytes, {n1.status()['strong']}")
         self.wait_in_sync(cluster)
         n1.kill()
         self.wait_for_write(n3, STRONG)
@@ -265,6 +268,14 @@ class FullDisk(ClusterCase):
             full.disk.free()
             wait_until(lambda: all(self.levels(node) == ["ample"] * 3 for node in cluster), SOON, "all nodes know")
             self.wait_in_sync(cluster)
+
+    def test_reads_of_one_replica_pass_over_an_exhausted_disk(self):
+        cluster = self.cluster_on(200, 200, 200, buckets=[BUCKETS[STRONG], {**BUCKETS[EVENTUAL], "r": 1, "w": 2}])
+        n1, _, n3 = cluster
+        n3.disk.fill()
+        wait_until(lambda: all("exhausted" in self.levels(node) for node in cluster), SOON, "all nodes know")
+        for number in range(20):
+            self.assertEqual([n1.ask("SET", "order", number, db=EVENTUAL), n3.ask("GET", "order", db=EVENTUAL)], ["OK", b"%d" % number])
 
     def test_no_tool_calls_the_copies_on_an_exhausted_disk_level(self):
         cluster = self.cluster_on(200, 200, 200)
