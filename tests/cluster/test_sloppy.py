@@ -64,6 +64,23 @@ class Sloppy(ClusterCase):
             self.assertEqual(client.call("SET", "key", "newest"), "OK")
         self.assertEqual(standing_in[0].ask("GET", "key"), b"newest")
 
+    def test_without_an_owner_no_removal_reports_that_there_was_nothing_to_remove(self):
+        rules = "lww", "siblings", "crdt"
+        cluster = self.cluster(3, buckets=[{"name": x, "db": db, "conflict": x, "n": 1, "r": 1, "w": 1} for db, x in enumerate(rules)])
+        owner, other, _ = (cluster[row["node"].decode()] for row in explained(cluster["n1"].ask("KV.EXPLAIN", "key"))[1])
+        for db in rules:
+            self.assertEqual([other.ask("DEL", "key", db=db), other.ask("SET", "key", "old", db=db)], [0, "OK"])
+        owner.kill()
+        cluster.wait_down(owner.name, KILLED_SEEN)
+        for db in rules:
+            for command in [("EXPIRE", "key", 100), ("GETDEL", "key")] + [("DEL", "key")] * (db != "lww"):
+                with self.subTest(db=db, command=command):
+                    self.assert_error(other.ask(*command, db=db), "NOQUORUM", f"{owner.name} down")
+            self.assertEqual([other.ask("SET", "key", "new", db=db), other.ask("DEL", "key", db=db)], ["OK", 1])
+        with other.client(db="crdt") as client:  # What the fallback has taken can be changed.
+            self.assertEqual(client.pipeline([("SADD", "{key}s", "a", "b"), ("SREM", "{key}s", "a"), ("EXPIRE", "{key}s", 100)]), [2, 1, 1])
+            self.assert_error(client.call("SREM", "{key}other", "a"), "NOQUORUM")
+
     def test_an_owner_that_returns_learns_what_others_took_for_it(self):
         cluster = self.cluster(5, buckets=BUCKETS)
         _, nodes, _ = explained(cluster["n1"].ask("KV.EXPLAIN", "key"))

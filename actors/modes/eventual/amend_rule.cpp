@@ -114,7 +114,8 @@ private:
     CREMA_TRY(auto writes, object_.empty() ? false : has_siblings() ? plan_for_siblings() : plan_for_register());
     if (writes)
       return next_step::begin_write;
-    reply({});
+    if (!op_.read.fails_without_owner())
+      reply({});
     return next_step::wait;
   }
 

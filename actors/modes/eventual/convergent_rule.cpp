@@ -299,6 +299,10 @@ private:
   result<next_step> on_plan(std::optional<convergent::write_plan> plan, const std::string& read) {
     if (!plan)
       return malformed_object();
+    adds_content_ = convergent::adds_content(plan->intent);
+    if (!request().read_only && !adds_content_ && !has_removed_part_ && !convergent::adds_content(read) &&
+        op_.read.fails_without_owner())
+      return next_step::wait;
     reply_.existed = plan->existed || (has_removed_part_ && reply_.existed);
     rest_ = std::move(plan->rest);
     is_step_ = (!plan->reads_next.empty() || rest_) && !plan->intent.empty();
@@ -316,7 +320,6 @@ private:
     }
     if (is_step_ || has_removed_part_)
       patient_until_ = context().now + patience;
-    adds_content_ = convergent::adds_content(plan->intent);
     intent_ = std::move(plan->intent);
     increments_ = std::move(plan->increments);
     if (!increments_.empty())

@@ -35,8 +35,11 @@ result<next_step> plain_rule::after_read(const std::string& object) {
   existed_ = existed_ || !r.values.empty();
   if (request().keeps_expiry && !r.values.empty())
     request().expires_at = r.values.front().expires_at;
-  if (op_.bucket->conflict == conflict_rule::siblings && !std::exchange(has_context_, true))
+  if (op_.bucket->conflict == conflict_rule::siblings && !std::exchange(has_context_, true)) {
+    if (!adds_data() && !existed_ && op_.read.fails_without_owner())
+      return next_step::wait;
     replaced_.join(r.context);
+  }
   return next_step::begin_write;
 }
 

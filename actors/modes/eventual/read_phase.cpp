@@ -165,6 +165,13 @@ void read_phase::reply_failed(errc why, const protocol::shortfall& missing) {
     why == errc::busy&& may_wait() ? op_.then(next_step::read_again) : op_.replicas.reply_failed(why, missing);
 }
 
+bool read_phase::fails_without_owner() {
+  if (!get_ || get_->answering_owner())
+    return false;
+  op_.replicas.reply_failed(errc::no_quorum, {.needed = 1, .owners = true});
+  return true;
+}
+
 bool read_phase::may_wait() const {
   return context().now < op_.began + disk_wait_timeouts * context().env->config.read_timeout || op_.rule().is_patient();
 }

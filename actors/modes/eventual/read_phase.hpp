@@ -37,6 +37,9 @@ public:
   void hedge(bool soon);
   void on_deadline() { get_->deadline_passed(*this); }
   void reply_failed(errc why, const protocol::shortfall& missing) override;
+  /// For a command that has found nothing to remove or change. Fallbacks have only hints, so it fails unless an owner
+  /// has answered. @returns true if it has failed.
+  bool fails_without_owner();
   /// Gives the read another timeout at its next deadline, unless it has waited too long already.
   void extend() { is_extended_ = is_extended_ || may_wait(); }
   bool take_extension() { return std::exchange(is_extended_, false); }
