@@ -358,7 +358,7 @@ struct gathering {
     for (const auto& b : protocol::listed_buckets(*ring)) {
       auto copies = protocol::count_copies(*ring, b, facts, incomplete);
       auto& entry = status["buckets"][index++];
-      entry.update({{"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
+      entry.update({{"id", b.id}, {"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
       if (auto zones = protocol::zones_without_quorum(*ring, b, facts, incomplete); !zones.empty())
         entry["zones_without_quorum"] = zones;
     }

@@ -365,6 +365,8 @@ bool backup_run::read_bucket(size_t number, const method& how, bucket_saver& sav
   auto before =
       scan.bucket().has_feed() && !scan.bucket().strong ? read_feed(nodes_, "$", {"COUNT", "0"}) : fail("no feed");
   auto whole = saver.save_key_by_key(scan);
+  if (whole)
+    scan.check_bucket_is_same();
   covered = scan.covered();
   if (before && covered.gap.empty() &&
       all_of(covered.unread, [&](const auto& x) { return before->unread.contains(x); }))

@@ -224,6 +224,8 @@ private:
     if (!covered_.gap.empty())
       scan.accept_gaps();
     auto whole = dump_pages(scan);
+    if (whole)
+      scan.check_bucket_is_same();
     take_findings(scan);
     return whole;
   }

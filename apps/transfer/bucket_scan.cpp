@@ -3,6 +3,7 @@
 #include "apps/transfer/cluster_reach.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/text.hpp"
+#include "config/loose_json.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/ring/slot.hpp"
 #include "protocol/ring/write_coverage.hpp"
@@ -54,6 +55,19 @@ std::set<uint32_t> bucket_scan::skipped() const {
   for (const auto& [why, partitions] : left_out_)
     all.insert(partitions.begin(), partitions.end());
   return all;
+}
+
+void bucket_scan::check_bucket_is_same() {
+  if (bucket_.id.empty() || bucket_.strong) // Sharding gives a strong bucket a new id.
+    return;
+  auto status = nodes_.ask_status();
+  auto is_same = [this](const nlohmann::json& b) {
+    return config::text_in(b, "name") == bucket_.name && (!b.contains("id") || config::text_in(b, "id") == bucket_.id);
+  };
+  if (!status)
+    covered_.add_gap(nodes_.why());
+  else if (none_of(config::list_in(*status, "buckets"), is_same))
+    covered_.add_gap("the bucket was dropped while it was read");
 }
 
 coverage bucket_scan::covered() const {

@@ -57,6 +57,9 @@ public:
   /// True if read() has failed at such an owner. Only the feed can name another one.
   bool has_lost_owner() const { return has_lost_owner_; }
 
+  /// To be called after the last read. A connection goes on in a new bucket of the same name, which leaves a gap.
+  void check_bucket_is_same();
+
   const bucket_facts& bucket() const { return bucket_; }
   coverage covered() const;
   /// The partitions of which keys may be missing, each with the cause. A bucket in one partition has only number 0.

@@ -148,6 +148,7 @@ void pipeline::learn(const nlohmann::json& status) {
                         text_in(b, "mode") != "strong" && text_in(b, "conflict") == "siblings",
                         text_in(b, "mode") == "strong", false, text_in(b, "conflict") == "crdt"});
     read_partitions(b, partitions_, buckets_.back());
+    buckets_.back().id = text_in(b, "id");
     buckets_.back().keep_changes_s = number_in(b, "keep_changes_s");
     buckets_.back().least_w = std::min(number_in(b, "w"), number_in(b.contains("next") ? b["next"] : b, "w"));
     buckets_.back().writes_beyond_majority = number_in(b, "w") > number_in(b, "n") / 2 + 1;

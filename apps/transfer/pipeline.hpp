@@ -38,6 +38,7 @@ struct bucket_facts {
   uint64_t keep_changes_s = 0;
   uint64_t least_w = 0; ///< During a change of the bucket, the smaller W counts. 0 for "local".
   bool writes_beyond_majority = false;
+  std::string id{}; ///< Tells it from other buckets that had its name. An older node tells none.
 
   bool has_feed() const { return keep_changes_s != 0; }
 

@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import shutil
+import signal
 import socket
 import subprocess
 
@@ -386,6 +387,23 @@ class Files(CoverageCase):
                     client.sendall(node.recv(4096))
             listener.close()
             self.assertEqual(dump.wait(SETTLES), 0)
+
+    def test_a_bucket_that_is_replaced_while_it_is_read_is_not_complete(self):
+        self.put(self.node, 0, named("a", 3000))
+        address, directory = f"{self.node.host}:{self.node.port}", self.directory()
+        runs = [self.enterContext(subprocess.Popen([BINARY, *words, "--bucket", "default", "--rate", "1000", "--address", address],
+                                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+                for words in (("backup", directory / "saved"), ("dump", "--output", directory / "dump"))]
+        wait_until(lambda: list(directory.glob("saved/0001/*values*")) and list(directory.glob("dump*")), SETTLES, "both have begun", 0.01)
+        for run in runs:
+            run.send_signal(signal.SIGSTOP)
+        codes = [self.node.ctl("bucket", *words).returncode for words in (("drop", "default", "--yes"), ("create", "default"))]
+        for run in runs:
+            run.send_signal(signal.SIGCONT)
+        self.assertEqual(codes, [0, 0])
+        for run in runs:
+            self.assertIn("dropped while it was read", run.communicate(timeout=SETTLES)[1])
+            self.assertEqual(run.returncode, 1)
 
     def test_a_terminal_shows_the_progress(self):
         self.put(self.node, 0, named("a", 2000))
