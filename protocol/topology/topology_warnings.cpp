@@ -1,4 +1,5 @@
 #include "base/counted_noun.hpp"
+#include "base/text.hpp"
 #include "protocol/ring/ring_names.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_moves.hpp"
@@ -34,6 +35,20 @@ size_t crowded(const ring_table& table, uint32_t n, const std::vector<member>& m
     count += in_row.size() < std::min(owners, there_are) ? 1 : 0;
   }
   return count;
+}
+
+/// A rule that names a db by its number outlives the bucket that it was written for.
+std::string users_with_rule_for(const ring& x, uint16_t db) {
+  auto names_db = [number = std::to_string(db)](std::string_view word) {
+    word = word.substr(word.starts_with('(') ? 1 : 0);
+    word = word.substr(0, word.find(')'));
+    return word == "bucket:" + number || word == "+select|" + number;
+  };
+  std::vector<std::string> names;
+  for (const auto& [name, rules] : x.users)
+    if (any_of(split(rules), names_db))
+      names.push_back(name);
+  return joined(names);
 }
 
 } // namespace
@@ -92,6 +107,9 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     const auto* before = now.find_bucket(b.id);
     auto wanted = numbers_to_be(after, b);
     auto had = before == nullptr ? quorums{} : numbers_to_be(now, *before);
+    if (auto users = before == nullptr ? users_with_rule_for(after, b.db) : ""; !users.empty())
+      result.push_back("bucket " + b.name + " has db " + std::to_string(b.db) +
+                       ", so the rules for that number apply to it: see ACL GETUSER for " + users);
     if (!b.primary_zone.empty() && !has_zone(after.members, b.primary_zone))
       result.push_back("bucket " + b.name + ": no node is left in its primary_zone \"" + b.primary_zone + "\"");
     if (before != nullptr && wanted == had)

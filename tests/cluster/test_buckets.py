@@ -140,6 +140,14 @@ class Buckets(ClusterCase):
             wait_until(lambda: client.call("SET", "k", "of db 0") == "OK", CHANGE, "the client has the new db 0")
         self.assertEqual([node.ask("GET", "k", db=db) for db in (0, 1)], [b"of db 0", b"of db 1"])
 
+    def test_a_bucket_that_inherits_the_rights_to_a_db_names_their_users(self):
+        node = self.cluster(1, buckets=[{"name": "first", "db": 0, "n": 1}, {"name": "old", "db": 1, "n": 1}])["n1"]
+        for user, rule in ("tenant", "bucket:1"), ("other", "bucket:10"):
+            self.assertEqual(node.ask("ACL", "SETUSER", user, "on", "nopass", "~*", "+@all", rule), "OK")
+        self.bucket(node, "drop", "old", "--yes")
+        self.assertRegex(self.bucket(node, "create", "new"), "bucket new has db 1, .* for tenant\n")
+        self.assertNotIn("rules", self.bucket(node, "create", "third"))
+
     def test_without_a_db_0_in_the_file_clients_start_in_the_first_bucket(self):
         node = self.cluster(1, buckets=[{"name": "only", "db": 3, "n": 1}])["n1"]
         self.assertEqual(node.ask("SET", "k", 1), "OK")
