@@ -189,7 +189,8 @@ result<size_t> replace_with_sound_copy(const std::string& directory, const std::
       return unexpected{copy.error()};
     }
     auto before = read_identity(directory).record.value_or(identity_record{});
-    auto is_whole = copy->lost.log.empty() && has_all_writes(before, boot_id, copy->written);
+    auto is_whole =
+        copy->lost.log.empty() && !terms.options.gives_up_end_of_log && has_all_writes(before, boot_id, copy->written);
     CREMA_CHECK(change_identity(directory, [&](identity_record& x) { prepare_for_copy(x, directory); }));
     fs::rename(directory + unfinished_copy, directory + finished_copy);
     CREMA_CHECK(to_result(sync_directory(directory)));

@@ -222,6 +222,8 @@ database_result open_checked(const std::string& path, const rocksdb_options& opt
                                 : damaged(path, "its manifest does not name the column families that it should")};
   }
 
+  if (options.gives_up_end_of_log && how == database::use::read_what_is_sound)
+    synced.sequence = synced.opened;
   auto opened = std::make_unique<database>();
   opened->path = path;
   opened->how = how;

@@ -27,6 +27,8 @@ struct rocksdb_options {
   /// Told how full the disk is, from any thread and several times a second. Empty: the disk is not watched.
   std::function<void(const protocol::disk_state&)> tell_space;
   uint64_t reserve_bytes = 0; ///< 0: protocol::default_reserve.
+  /// open_damaged_database() then ends the write-ahead log at its first flaw, even if synced writes come after that.
+  bool gives_up_end_of_log = false;
 };
 
 /// Opens (or, if `create`, makes) the database in directory `path`. All checksums are on; a damaged database is refused

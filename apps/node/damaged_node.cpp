@@ -94,6 +94,12 @@ public:
     }
     if (!own_facts(files).may_have_own_records || copy_sound_data(files) || is_stopped_)
       return !is_stopped_;
+    // A member of a cluster would forget what it has promised to the others, and those can refill it.
+    if (peers_.empty() && curable_failure_.empty()) {
+      self_.log->warn("this node tries again, and gives up the writes after the first flaw of its write-ahead log");
+      if (copy_sound_data(files, true) || is_stopped_)
+        return !is_stopped_;
+    }
     CREMA_TRY(files, storage::measure_damaged_files(me_.data_dir));
     if (files.has_copy) // The old database may have holes by now.
       return fail("the copy of its sound data is unfinished: remove the cause, and start it again");
@@ -128,11 +134,12 @@ private:
   }
 
   /// After a failure the node goes on like one whose own records are damaged.
-  bool copy_sound_data(const storage::damaged_files& files) {
+  bool copy_sound_data(const storage::damaged_files& files, bool gives_up_end_of_log = false) {
     self_.log->warn("this node repairs itself: it copies the sound part of its database, {} MB",
                     files.database_bytes >> 20);
     storage::copy_terms terms;
     terms.options.memtable_bytes = size_t{config_.storage.memtable_mb} << 20;
+    terms.options.gives_up_end_of_log = gives_up_end_of_log;
     terms.room = has_room(files) ? std::nullopt : std::optional{files.free_bytes};
     terms.goes_on = [this] { return !(is_stopped_ = is_stopped_ || wait_for_signal(self_.signals, {}) != 0); };
     auto damaged = storage::replace_with_sound_copy(me_.data_dir, storage::current_boot_id(), terms);

@@ -347,6 +347,27 @@ class SelfRepair(RepairCase):
         shutil.copytree(copy, data_of(node), dirs_exist_ok=True)
         self.wait_repaired(node.start(), times=0)
 
+    def test_a_lone_node_is_salvaged_up_to_the_flaw_in_its_log(self):
+        cluster = self.filled([{**x, "n": 1} for x in (*EVENTUAL_AND_CAUSAL, {**STRONG[0], "db": 2})], size=1)
+        node, dbs = cluster["n1"], (0, 1, 2)
+        log = max(data_of(node).glob("db/*.log"))
+        kept = log.stat().st_size
+        self.assertEqual([node.ask("SET", "late", "v", db=db) for db in dbs], ["OK"] * 3)
+        node.kill()
+        os.truncate(log, kept + 10)
+        self.assertEqual(node.start().process.wait(HEALS), 1)
+        node.kill()
+        for storage in {"on_damage": "salvage"}, {}:
+            cluster.config["storage"] = storage
+            cluster.write_config()
+            node.start().wait_ready()
+            for db in dbs:
+                with node.client(db=db) as client:
+                    self.assertEqual(client.pipeline([("GET", key) for key in (*VALUES, "late")]), [*VALUES.values(), None])
+                    self.assertEqual(client.pipeline([("SET", "new", len(storage)), ("GET", "new")]), ["OK", b"%d" % len(storage)])
+            node.terminate()
+        self.assertIn("gives up the writes after the first flaw", node.log_text())
+
     def test_other_nodes_show_repeated_restarts(self):
         observer, node = self.cluster(2)
         node.terminate()  # An orderly stop does not count.
