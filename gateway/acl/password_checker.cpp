@@ -37,15 +37,21 @@ bool password_checker::remembers(const user& who, const std::string& digest) con
 bool password_checker::is_right(const user& who, const std::string& digest) {
   if (remembers(who, digest)) // Many connections come at once.
     return true;
-  for (const auto& stored : who.passwords)
-    if (fits(stored, digest)) {
-      std::lock_guard lock{mutex_};
-      if (right_.size() >= remembered_max)
-        right_.clear();
-      right_.insert(mark(stored, digest));
-      return true;
-    }
-  return false;
+  return std::ranges::any_of(who.passwords, [&](const std::string& stored) {
+    auto tried = mark(stored, digest);
+    if (std::lock_guard lock{mutex_}; wrong_.contains(tried))
+      return false;
+    ++hashes_;
+    auto is_fit = try_password(stored, digest);
+    if (!is_fit)
+      return false;
+    std::lock_guard lock{mutex_};
+    auto& known = *is_fit ? right_ : wrong_;
+    if (known.size() >= remembered_max)
+      known.clear();
+    known.insert(std::move(tried));
+    return *is_fit;
+  });
 }
 
 } // namespace crema::gateway::acl

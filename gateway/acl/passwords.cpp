@@ -50,10 +50,13 @@ bool is_stored_password(const std::string& text) {
   return text.starts_with(method) && ::crypt_checksalt(text.c_str()) == CRYPT_SALT_OK;
 }
 
-bool fits(const std::string& stored, const std::string& digest) {
+std::optional<bool> try_password(const std::string& stored, const std::string& digest) {
   auto result = hashed(digest, stored.c_str());
-  return !result.empty() && result.size() == stored.size() &&
-         CRYPTO_memcmp(result.data(), stored.data(), stored.size()) == 0;
+  if (result.empty())
+    return std::nullopt;
+  return result.size() == stored.size() && CRYPTO_memcmp(result.data(), stored.data(), stored.size()) == 0;
 }
+
+bool fits(const std::string& stored, const std::string& digest) { return try_password(stored, digest).value_or(false); }
 
 } // namespace crema::gateway::acl

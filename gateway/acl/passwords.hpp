@@ -3,6 +3,7 @@
 // can be taken over.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,5 +17,7 @@ std::string stored_password(const std::string& digest);
 bool is_stored_password(const std::string& text);
 /// Slow.
 bool fits(const std::string& stored, const std::string& digest);
+/// As fits(), but nothing if the hash cannot be computed, as for lack of memory.
+std::optional<bool> try_password(const std::string& stored, const std::string& digest);
 
 } // namespace crema::gateway::acl

@@ -181,6 +181,16 @@ TEST(AclCommands, APasswordThatIsRemovedDuringItsCheckIsWrong) {
   EXPECT_TRUE(contains(d.heard(), "-WRONGPASS"));
 }
 
+TEST(AclCommands, AnOutdatedPasswordIsHashedOnce) {
+  acl::password_checker checker;
+  auto before = acl::from_words("app", with_password("new")), after = acl::from_words("app", with_password("old"));
+  for (int i = 0; i < 10; ++i)
+    EXPECT_FALSE(checker.is_right(before, acl::digest_of("old")));
+  EXPECT_EQ(checker.hashes(), 1);
+  EXPECT_TRUE(checker.is_right(before, acl::digest_of("new")));
+  EXPECT_TRUE(checker.is_right(after, acl::digest_of("old")));
+}
+
 TEST(AclCommands, ANewPasswordEndsLoginsOnlyAfterMissedEpochs) {
   for (uint64_t epoch : {1, 2}) {
     dialogue d{with_users({{"app", "on nopass ~* +@all"}})};
