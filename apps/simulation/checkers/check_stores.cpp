@@ -99,8 +99,9 @@ private:
   /// A value that expires may have been emptied (protocol::vnode::emptied).
   template <class Stored>
   static bool has_value_of(const Stored& x, const write_record& w) {
+    auto in_seconds = (w.expires_at + 999) / 1000;
     return (x.value == w.value && x.expires_at == w.expires_at) ||
-           (w.expires_at != 0 && x.value.empty() && x.expires_at != 0 && x.expires_at <= UINT32_MAX);
+           (w.expires_at != 0 && x.value.empty() && (x.expires_at == 1 || x.expires_at == in_seconds));
   }
   /// Null: the clock knows no amendment of this sibling.
   const write_record* latest_amendment(const write_record& w) const {
