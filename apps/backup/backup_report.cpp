@@ -65,6 +65,12 @@ void tell_result(const backup_summary& summary) {
     std::cout << fmt::format("backup {} is kept, because the newer ones may lack something that it has\n", number);
 }
 
+void tell_newest(const backup_point& x) {
+  std::cout << fmt::format("the newest was begun at {}, and has {}{} keys of the cluster {}\n",
+                           moment_in_words(x.begun_ms), x.has_estimates() ? "about " : "", x.keys(),
+                           harmless(x.cluster));
+}
+
 bool is_damage(const std::string& finding) {
   return finding.contains(" is damaged") || finding.contains(" is missing");
 }
@@ -185,7 +191,7 @@ int report_backups(const backup_options& options) {
       std::cout << fmt::format("backup {} {}\n", x.number, harmless(soundness_of(x)));
   }
   if (options.check && !options.json && !options.quiet && !found.empty())
-    std::cout << "the newest was begun at " << moment_in_words(backups.find(found.rbegin()->first)->begun_ms) << "\n";
+    tell_newest(*backups.find(found.rbegin()->first));
   if (options.json)
     print_json({{"backups", std::move(all)}}, errors);
   else if (options.list && is_open)

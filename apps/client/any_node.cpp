@@ -14,6 +14,8 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <iostream>
+#include <mutex>
 #include <tuple>
 
 namespace crema::cli {
@@ -72,6 +74,15 @@ std::vector<config::cluster_config> configs_of_running_nodes() {
   return configs;
 }
 
+/// Says once which of two local clusters a command uses.
+void note_choice(const address& used, const address& other) {
+  static std::once_flag once;
+  std::call_once(once, [&] {
+    std::cerr << "note: this goes to the cluster at " << to_string(used)
+              << ", not to the other one on this machine (--address " << to_string(other) << ")\n";
+  });
+}
+
 /// Empty unless SELECT has failed for an unknown bucket, and the user may see the status.
 std::string advice_on_bucket(resp_client& client, const std::string& wanted, const std::string& error) {
   std::string ignored; // The error of SELECT stands without advice.
@@ -111,27 +122,28 @@ std::vector<address> nodes_to_ask(const std::vector<address>& given) {
   if (!given.empty())
     return given;
   const address usual;
-  auto nodes = serving::nodes_served_here();
+  auto served = serving::nodes_served_here();
+  std::vector<address> launched;
   auto configs = configs_of_running_nodes();
-  auto has_usual = [&usual](const config::cluster_config& x) {
-    return any_of(x.nodes, [&usual](const auto& node) { return address{node.host, node.resp_port} == usual; });
-  };
-  auto is_served = !nodes.empty() && none_of(configs, has_usual);
-  if (!is_served) {
-    nodes.clear();
-    for (const auto& config : configs) {
-      use_tls_of(config);
-      for (const auto& node : config.nodes)
-        if (address where{node.host, node.resp_port}; !contains(nodes, where))
-          nodes.push_back(std::move(where));
-    }
-  }
-  // An unused default port has nothing to do with a local `crema serve`, and must not appear in its errors.
-  if (!is_served || serving::bind_error({usual.host}, usual.port) == EADDRINUSE) {
-    std::erase(nodes, usual);
-    nodes.insert(nodes.begin(), usual);
-  }
-  return nodes;
+  for (const auto& config : configs)
+    for (const auto& node : config.nodes)
+      if (address where{node.host, node.resp_port}; !contains(launched, where))
+        launched.push_back(std::move(where));
+  auto usual_is_in_use = contains(launched, usual) ||
+                         (!contains(served, usual) && serving::bind_error({usual.host}, usual.port) == EADDRINUSE);
+  if (usual_is_in_use && !served.empty())
+    note_choice(usual, served.front());
+  else if (!served.empty() && !launched.empty())
+    note_choice(served.front(), launched.front());
+  if (usual_is_in_use && !contains(launched, usual))
+    return {usual};
+  if (!usual_is_in_use && !served.empty())
+    return served;
+  for (const auto& config : configs)
+    use_tls_of(config);
+  std::erase(launched, usual);
+  launched.insert(launched.begin(), usual);
+  return launched;
 }
 
 bool may_do_elsewhere(const std::string& error) {

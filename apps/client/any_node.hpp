@@ -15,8 +15,8 @@ namespace crema::cli {
 /// command line.
 void add_address_option(CLI::App& command, std::vector<address>& nodes, const std::string& name = "--address");
 
-/// Returns the given addresses. The defaults are 127.0.0.1:6401, a local `crema serve`, and the nodes of the cluster
-/// that runs from ./crema-run. Beside a `crema serve`, port 6401 is left out unless it is in use.
+/// Returns the given addresses. The default is the first of these that exists: the cluster that has 127.0.0.1:6401, a
+/// local `crema serve`, and the cluster that runs from ./crema-run.
 std::vector<address> nodes_to_ask(const std::vector<address>& given);
 
 /// An error that says that nothing was done, for a cause that another node may not have.

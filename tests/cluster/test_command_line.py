@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import unittest
 
@@ -162,6 +163,16 @@ class Addresses(CommandLine):
             self.crema(cluster.directory, "cluster", "stop", "n1")
             self.assertEqual(self.crema(cluster.directory, "get", "greeting"), "hello\n")
             self.crema(cluster.directory, "cluster", "down")
+
+    def test_without_an_address_a_silent_node_on_the_usual_port_is_not_replaced_by_another_cluster(self):
+        with own_namespace(self), socket.create_server(("127.0.0.1", 6401)):
+            directory = self.directory()
+            other = subprocess.Popen([BINARY, "serve"], cwd=directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            self.addCleanup(other.wait)
+            self.addCleanup(other.kill)
+            self.crema(directory, "ctl", "ok-to-stop", "--wait", 50, "--address", "127.0.0.1:6379")
+            self.assertIn("goes to the cluster at 127.0.0.1:6401, not to the other one on this machine (--address 127.0.0.1:6379)",
+                          self.crema(directory, "put", "greeting", "hello", code=1))
 
 
 class EveryBucket(CommandLine):
