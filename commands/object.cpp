@@ -49,19 +49,22 @@ result<reply> object_idletime(const arguments& args, keyspace& keys) {
   return reply::count(uses != nullptr ? uses->idle_seconds_of(args[2]) : 0);
 }
 
-/// Extrapolates from the first elements of each of eight equal parts.
+/// Extrapolates from the first elements of each of eight equal parts. The largest sample of a part counts only once,
+/// because it may be the only one of its size.
 uint64_t estimated_bytes(const tree& elements) {
   constexpr uint64_t parts = 8, samples = 16, sampled_bytes_max = uint64_t{1} << 17;
   uint64_t total = 0;
   for (uint64_t i = 0; i < parts; ++i) {
-    uint64_t first = elements.size() * i / parts, count = elements.size() * (i + 1) / parts - first, bytes = 0,
-             seen = 0;
+    uint64_t first = elements.size() * i / parts, count = elements.size() * (i + 1) / parts - first;
+    uint64_t largest = 0, others = 0, seen = 0;
     elements.visit(first, first + std::min(count, samples), [&](std::string_view key, std::string_view value) {
-      bytes += key.size() + value.size() + 2;
+      uint64_t bytes = key.size() + value.size() + 2;
+      others += std::min(bytes, largest);
+      largest = std::max(bytes, largest);
       ++seen;
-      return bytes < sampled_bytes_max;
+      return others < sampled_bytes_max;
     });
-    total += bytes * count / std::max<uint64_t>(seen, 1);
+    total += largest + (seen > 1 ? others * (count - 1) / (seen - 1) : 0);
   }
   return total;
 }

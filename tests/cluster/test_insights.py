@@ -44,6 +44,8 @@ class Replicas(FeedCase):
         self.assertIn("beginning", self.explained(cluster, "paged", "--bucket", "one"))
         cluster["n1"].ask("RPUSH", "uneven", *[1] * 500, *["v" * 5000] * 500, db=4)
         self.assertAlmostEqual(cluster["n1"].ask("MEMORY", "USAGE", "uneven", db=4), 2_500_000, delta=250_000)
+        cluster["n1"].ask("RPUSH", "outlier", "v" * 1_000_000, *[1] * 1000, db=4)
+        self.assertAlmostEqual(cluster["n1"].ask("MEMORY", "USAGE", "outlier", db=4), 1_000_000, delta=10_000)
         self.assertIn("no such bucket", self.crema(cluster, "explain", "k", "--bucket", "none", code=1)[1])
 
     def test_the_verdict_tells_of_a_pause_of_the_clients(self):
