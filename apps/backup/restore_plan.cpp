@@ -156,9 +156,8 @@ public:
       return reuse(saved, *there);
     result.refusals.push_back(fmt::format(
         "bucket {0} is of another kind here: {1}; in the backup: {2} (allowed: --bucket {3} --into NAME, which makes a "
-        "new one{4})",
-        name, there->kind(), saved.kind(), saved.name(),
-        name == saved.name() ? "; or without the one here: 'crema ctl bucket drop " + name + "'" : ""));
+        "new one)",
+        name, there->kind(), saved.kind(), saved.name()));
   }
 
   restore_plan result;

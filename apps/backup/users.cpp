@@ -17,14 +17,14 @@ struct listed_user {
   std::vector<std::string> rules; ///< The words of ACL SETUSER.
 
   bool needs_no_login() const { return contains(rules, "on") && contains(rules, "nopass"); }
-  bool may_do_everything() const {
+  bool may_use_all_data() const {
     return contains(rules, "~*") && contains(rules, "+@all") && none_of(rules, [](const std::string& x) {
              return x.starts_with('-') || (x.starts_with("bucket:") && x != "bucket:*");
            });
   }
   /// True if this default user admits clients without a password to more than the one of the backup did.
   bool is_more_open_than(const listed_user& saved) const {
-    return needs_no_login() && (!saved.needs_no_login() || (may_do_everything() && !saved.may_do_everything()));
+    return needs_no_login() && (!saved.needs_no_login() || (may_use_all_data() && !saved.may_use_all_data()));
   }
 };
 

@@ -59,9 +59,12 @@ std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::
   while (auto client = search.next({"SELECT", options.bucket.empty() ? db_of_url_or("0") : options.bucket})) {
     auto reply = client->call(words);
     auto is_strong = reply && reply->is_error() && reply->text.contains(phrase::eventual_only);
-    if (auto plain = is_strong ? plain_command(options, words) : std::nullopt)
+    if (auto plain = is_strong ? plain_command(options, words) : std::nullopt) {
       if (reply = client->call(*plain); reply && !reply->is_error())
         return as_with_context(words.front(), std::move(*reply));
+    } else if (is_strong) {
+      reply->text = "ERR a strong bucket has no quorums or contexts: leave out the options for them, such as -r and -w";
+    }
     if (reply && !reply->is_error())
       return reply;
     search.give_up(reply ? reply->text : client->error());

@@ -187,7 +187,7 @@ result<void> run_children(std::vector<child_node>& nodes, const sigset_t& signal
       if (auto end = reap(node))
         std::cout << *end << ". To start it again: " << joined(node.command(), " ", shell_word) << "\n" << std::flush;
     if (std::all_of(nodes.begin(), nodes.end(), [](const child_node& x) { return x.pid == 0; }))
-      return fail("all nodes have ended");
+      return fail("all nodes that this command has started have ended");
   }
   return {};
 }

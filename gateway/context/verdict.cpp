@@ -344,10 +344,20 @@ private:
     }
     fails_everywhere_ = failing_.size() == buckets.size();
     for (const auto& [trouble, names] : by_trouble)
-      found_.push_back({level::warning, "", buckets_in_words(names, buckets.size()) + ": " + trouble});
+      found_.push_back(
+          {level::warning, slow_disk_in(trouble), buckets_in_words(names, buckets.size()) + ": " + trouble});
     if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
       add(level::warning, "replicas are catching up",
           "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
+  }
+
+  /// Empty unless a bucket waits for nothing but a slow disk.
+  static std::string slow_disk_in(const std::string& trouble) {
+    constexpr std::string_view prefix = "waiting for ";
+    auto end = trouble.find(" to be quick again (a sync");
+    return trouble.starts_with(prefix) && end != std::string::npos && !trouble.contains(';')
+               ? trouble.substr(prefix.size(), end - prefix.size()) + " is slow"
+               : "";
   }
 
   static std::string buckets_in_words(const name_list& names, size_t all) {

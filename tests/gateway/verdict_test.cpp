@@ -73,6 +73,12 @@ TEST_F(Verdict, GivesASlowMemberOneCauseAndItsAge) {
             json::parse(R"([{"level": "warning", "age_ms": 9000, "text": "n3 is slow: its process stalls"}])"));
 }
 
+TEST_F(Verdict, NamesASlowDiskInItsFirstLine) {
+  status["strong"][0]["waits_for"] =
+      "the disk of n2 to be quick again (a sync took 233 ms), or the node to be replaced";
+  EXPECT_EQ(first_line(), "warning: the disk of n2 is slow; all buckets still serve");
+}
+
 TEST_F(Verdict, NeverSaysThatBucketsServeWhileRequestsFail) {
   auto well = status;
   for (const auto& [field, value] : std::vector<std::pair<const char*, json>>{{"/strong/0/read_only", "3"},

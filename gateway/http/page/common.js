@@ -108,7 +108,8 @@ function offer(id, options) {
 }
 
 async function ask(path, options = {}) {
-  const answer = await fetch(path, {...options, cache: "no-store", signal: AbortSignal.timeout(patience)});
+  const url = new URL(path, location.origin + location.pathname); // fetch() refuses a URL that has a password.
+  const answer = await fetch(url, {...options, cache: "no-store", signal: AbortSignal.timeout(patience)});
   const text = await answer.text();
   if (answer.ok)
     return text;

@@ -4,7 +4,7 @@ async function look() {
   const paths = ["status", "topology", "metrics", "slow", "events", historyPath()];
   const [status, topology, metrics, slow, events, samples] = await Promise.allSettled(paths.map(x => ask(x)));
   if (status.status === "rejected" || metrics.status === "rejected")
-    return showTrouble(status.reason?.isRefusal ? `refuses: ${status.reason.message}` : "does not answer");
+    return showTrouble(status.reason?.isRefusal ? `refuses: ${status.reason.message}` : "does not answer, or asks for a password");
   const parsed = x => x.status === "fulfilled" ? JSON.parse(x.value) : null;
   const told = parsed(status), ring = parsed(topology), log = parsed(slow);
   trouble = null;

@@ -67,14 +67,15 @@ function request({arguments: words}, explained) {
 function showSlow(slow, node) {
   const limit = slow.slower_than_us;
   $("slow-limit").textContent = limit < 0 ? "This node keeps none: slowlog-log-slower-than is negative." :
-    `Those that took ${latency(limit / 1e6)} or more, newest first. Each member's own page explains its requests.`;
+    `Those that took ${latency(limit / 1e6)} or more: the newest ten and the slowest five that the members keep. Each member's own page explains its requests.`;
   const trace = x => slow.traces.find(t => t.micros === x.micros && t.client === x.client) || {};
   const overHttp = slow.traces.filter(x => x.client === "HTTP" && !x.error).map(x => ({...x, ended_s: x.ended_ms / 1000}));
-  const own = [...slow.requests.slice(0, 10), ...overHttp].map(
+  const own = [...slow.requests, ...overHttp].map(
     x => ({...x, node, text: request(x, trace(x).explained), client: x.client_name || x.client}));
   const isOfTools = x => /^KV\.(STATUS|TOPOLOGY SHOW)/i.test(x.text.text ?? x.text); // They would crowd out the clients'.
   const all = [...own, ...slow.of_peers].filter(x => !isOfTools(x)).sort((a, b) => b.ended_s - a.ended_s);
-  table("slow", ["=At", "=Node", "#Took", "…Request", "~=Client"], all.slice(0, 15).map(
+  const slowest = all.slice(10).sort((a, b) => b.micros - a.micros).slice(0, 5);
+  table("slow", ["=At", "=Node", "#Took", "…Request", "~=Client"], all.filter((x, i) => i < 10 || slowest.includes(x)).map(
     x => [clock(new Date(x.ended_s * 1000)), x.node, latency(x.micros / 1e6), x.text, x.client]), "None.");
   const failed = slow.traces.filter(x => x.error).slice(0, 10);
   table("failed", ["=At", "…Request", "…Answer"], failed.map(
