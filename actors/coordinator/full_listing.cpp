@@ -1,6 +1,7 @@
 #include "actors/coordinator/full_listing.hpp"
 
 #include "base/text.hpp"
+#include "protocol/ring/vacated_owners.hpp"
 #include "protocol/sync/key_pages.hpp"
 
 #include <fmt/format.h>
@@ -22,7 +23,8 @@ public:
   full_listing(listing_port& port, const protocol::bucket& bucket, list_query query)
       : port_(port), query_(std::move(query)), sloppy_(bucket.sloppy), is_convergent_(bucket.is_convergent()),
         owners_(port.nodes().owners_of(query_.what.partition, bucket)),
-        w_(std::min<size_t>({bucket.w, bucket.beside().w, owners_.size()})) {}
+        w_(std::min<size_t>({bucket.w, bucket.beside().w, owners_.size()})),
+        vacating_excuses_(!protocol::promises_overlap(bucket, bucket.present(), owners_.size())) {}
 
   void begin() {
     const auto& nodes = port_.nodes();
@@ -122,6 +124,12 @@ private:
     query_.answer(std::move(page));
   }
 
+  /// The owners may have been filled without a vacated member, although its writes had no other copy left.
+  size_t fewest_holders() const {
+    auto is_vacated = [this](const auto& x) { return port_.nodes().ring().is_vacated(x.first); };
+    return vacating_excuses_ && any_of(unread_, is_vacated) ? 1 : w_;
+  }
+
   void judge() {
     for (const auto& [node, state] : unread_) {
       sources_.unread.push_back(port_.name_of(node));
@@ -137,7 +145,7 @@ private:
     else if (holder != hints_.end())
       sources_.why = port_.name_of(holder->first) + " has writes that it has not handed to an owner yet";
     else
-      sources_.coverage = protocol::coverage_of(unread_.size(), w_, voters_up_.size(), voters_);
+      sources_.coverage = protocol::coverage_of(unread_.size(), fewest_holders(), voters_up_.size(), voters_);
     if (sources_.coverage == write_coverage::partial && sources_.why.empty())
       sources_.why = fmt::format("only {} of {} members can be reached: {}", voters_up_.size(), voters_, states);
   }
@@ -147,6 +155,7 @@ private:
   bool sloppy_, is_convergent_;
   std::vector<node_id> owners_;
   size_t w_;
+  bool vacating_excuses_;
   size_t voters_ = 0;
   std::set<node_id> voters_up_;
   size_t awaited_ = 0;                    // One more while requests are being sent, because a refusal can come at once.

@@ -155,7 +155,8 @@ void vnode_table::report_lost_writes(held_vnode& at) const {
     return;
   auto text =
       fmt::format("{} has lost {} writes in partition {} of bucket {} to damage, and no replica has brought them "
-                  "back. They may have been acknowledged. Their keys now have older values or none",
+                  "back. They may have been acknowledged. Their keys have older values or none, unless a member that "
+                  "is absent returns with them",
                   env_->name, lost.size(), at.id.partition, ring_->find_bucket(at.id.bucket)->name);
   env_->log->error("{}", text);
   env_->record({protocol::event_kind::repair, std::move(text)});

@@ -36,7 +36,9 @@ struct bucket_facts {
   /// node takes the option for a syntax error, and lists only owners.
   uint64_t listing_owners = 0;
   uint64_t keep_changes_s = 0;
-  uint64_t least_w = 0; ///< During a change of the bucket, the smaller W counts. 0 for "local".
+  /// The fewest members that may hold a write: the smaller W during a change of the bucket, 1 if a vacating may not
+  /// have waited for the last holder, and 0 for "local".
+  uint64_t least_w = 0;
   bool writes_beyond_majority = false;
   std::string id{}; ///< Tells it from other buckets that had its name. An older node tells none.
 

@@ -80,6 +80,13 @@ private:
     return x;
   }
 
+  /// The vacating of such a member has gone on even if the other holders of its writes had lost their copies.
+  bool removes_excused_member(const bucket& b, size_t owners) const {
+    return !b.has_primaries() && any_of(gone_, [&](node_id x) {
+      return !doubts_.emptied.contains(x) && is_excused(now_, x, b, b.present(), owners);
+    });
+  }
+
   /// A fallback that is being refilled has lost its hints too.
   bool confirms(node_id node, const bucket& b, partition_id partition) const {
     if (planted(bug::plan_trusts_survivors))
@@ -96,7 +103,7 @@ private:
   }
 
   void assess(const bucket& b, bool is_outdated) {
-    std::vector<uint32_t> by_gone, by_doubt;
+    std::vector<uint32_t> by_gone, by_doubt, by_vacating;
     std::set<node_id> doubted;
     auto loses_any = is_outdated;
     for (auto partition : partitions_in_use(now_, b)) {
@@ -114,7 +121,10 @@ private:
         else if (!confirms(node, b, partition))
           unconfirmed.insert(node);
       auto is_at_risk = gone > 0 && gone + unconfirmed.size() >= x.needed;
-      if (is_at_risk || is_outdated)
+      auto is_unchecked = !is_at_risk && removes_excused_member(b, owners.size());
+      if (is_unchecked)
+        by_vacating.push_back(partition);
+      if (is_at_risk || is_unchecked || is_outdated)
         partitions_.insert(partition);
       if (is_at_risk)
         (gone >= x.needed ? by_gone : by_doubt).push_back(partition);
@@ -128,7 +138,11 @@ private:
            "acknowledged writes may be lost, because members that are down, damaged, being refilled or not upgraded "
            "cannot confirm their copies (" +
                joined(doubted, ", ", [this](node_id x) { return now_.find(x)->name; }) + ")");
-    if (!loses_any && by_gone.empty() && by_doubt.empty())
+    if (!by_vacating.empty())
+      warn(b, by_vacating,
+           "a vacated member has the last copy of acknowledged writes if another owner has lost its disk or keys, "
+           "because r + w is not above n");
+    if (!loses_any && by_gone.empty() && by_doubt.empty() && by_vacating.empty())
       return;
     found_.buckets.insert(b.name);
     if (b.is_sharded() && now_.stores(stored_formats[stored_format::transactions]))

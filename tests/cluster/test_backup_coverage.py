@@ -221,6 +221,18 @@ class StaleNodes(CoverageCase):
         self.assert_error(cluster["n1"].ask("KV.SCAN", 0, db=2), "ERR")
 
 
+class Vacated(CoverageCase):
+    def test_a_member_that_its_vacating_did_not_wait_for_may_have_the_last_copy(self):
+        cluster = self.cluster(4, buckets=[{"name": "default", "db": 0, "r": 1, "w": 2, "sloppy": False}], partitions=8, vacate_after_s=5)
+        node = cluster["n1"]
+        self.put(node, 0, named("a"))
+        self.assertEqual(node.ctl("ok-to-stop", "--wait", int(SETTLES), timeout=2 * SETTLES).returncode, 0)
+        cluster["n4"].kill()
+        wait_until(lambda: node.status()["members"][3].get("vacated"), 2 * SETTLES, "n4 is vacated", 0.2)
+        self.assertIn("complete except for the last writes of n4", self.tool([node], "backup", "saved").stdout)
+        wait_until(lambda: "MAY BE LOST" in node.ctl("plan", "remove", "n4").stdout, SETTLES, "the plan warns", 0.2)
+
+
 class LostBuckets(CoverageCase):
     def test_a_run_begins_although_db_0_is_not_served(self):
         cluster = self.cluster(buckets=[{"name": "default", "db": 0, "mode": "strong"}, LEADERLESS[1]], partitions=8)

@@ -51,6 +51,9 @@ TEST_F(PlanLosses, FallbacksMayHaveTheOnlyCopies) {
 TEST_F(PlanLosses, AVacatedMemberMayHaveWritesThatItsVacatingDidNotWaitFor) {
   now.members[3].state = member_state::vacated;
   EXPECT_FALSE(risks({d}));
+  settings().set({3, 1, 2});
+  EXPECT_TRUE(risks({d})) << "the other holder of a write may have lost its disk before the vacating";
+  EXPECT_FALSE(risks({e}));
   settings().set({3, 1, 1});
   EXPECT_TRUE(risks({d}));
   doubts.emptied = {d};
