@@ -197,10 +197,7 @@ private:
   }
 
   bool has_room(const storage::damaged_files& files) const {
-    auto reserve = uint64_t{config_.storage.reserve_mb} << 20;
-    if (reserve == 0)
-      reserve = protocol::default_reserve(files.disk_bytes, uint64_t{config_.storage.memtable_mb} << 20);
-    return files.free_bytes >= files.database_bytes + reserve;
+    return files.free_bytes >= files.database_bytes + reserve_on(config_, files.disk_bytes);
   }
 
   bool is_resumed(const storage::damaged_files& files) const { return history_.rejoins() && !files.has_database; }

@@ -4,6 +4,8 @@
 #include "actors/node/node_setup.hpp"
 #include "apps/node/inquiry.hpp"
 #include "apps/node/node_hooks.hpp"
+#include "apps/node/start_checks.hpp"
+#include "apps/node/stop_signals.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "storage/files.hpp"
 
@@ -121,10 +123,10 @@ join_end join_client::ask(uint64_t directory, Done done) {
   caf::actor_system system{settings};
   auto own = credentials_of(config_, me_);
   auto request = request_of(config_, me_, directory);
-  std::error_code error;
-  auto space = std::filesystem::space(me_.data_dir, error); // It is there once it asks for more than the shape.
-  request.disk_free = error ? 0 : space.available;
   for (;;) {
+    std::error_code error;
+    auto space = std::filesystem::space(me_.data_dir, error); // It is there once it asks for more than the shape.
+    request.disk_free = error ? 0 : space.available;
     while (!find_member())
       if (sigtimedwait(&signals_, nullptr, &between) > 0)
         return join_end::stopped;
@@ -161,7 +163,24 @@ join_end join_client::fetch_shape(std::string& shape) {
   });
 }
 
+/// The others would drop sound copies for a member whose disk is full, and which therefore takes none.
+bool join_client::wait_for_room() {
+  for (auto is_first = true;; is_first = false) {
+    std::error_code error;
+    auto space = std::filesystem::space(me_.data_dir, error);
+    auto reserve = reserve_on(config_, space.capacity);
+    if (error || space.capacity == 0 || space.available >= reserve)
+      return true;
+    if (is_first)
+      log_->error("this node asks to join only when its disk has more room than its reserve of {} MiB", reserve >> 20);
+    if (wait_for_signal(signals_, std::chrono::seconds{1}) != 0)
+      return false;
+  }
+}
+
 join_end join_client::become_member(storage::store& store, uint64_t directory) {
+  if (!wait_for_room())
+    return join_end::stopped;
   auto waits = false;
   std::string error;
   auto end = ask(directory, [&](const join_answer& answer) {

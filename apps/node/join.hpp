@@ -66,6 +66,8 @@ public:
 private:
   template <class Done>
   join_end ask(uint64_t directory, Done done);
+  /// @returns false if a signal has come first.
+  bool wait_for_room();
   bool find_member();
   bool note_silence(const std::string& why);
 

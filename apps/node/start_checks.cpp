@@ -8,6 +8,7 @@
 #include "config/host_check.hpp"
 #include "config/peer_secret.hpp"
 #include "config/tls/credentials.hpp"
+#include "protocol/link/disk_level.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/meta_copy.hpp"
 
@@ -173,6 +174,12 @@ std::vector<config::problem> check_start_and_data(config::cluster_config file, c
   if (auto why = problems.empty() ? check_stored_ring(file, *file.find_node(node_name), hooks) : ""; !why.empty())
     problems.push_back({config::node_path(file, node_name) + ".data_dir", why, "the data of a member, or no data"});
   return problems;
+}
+
+uint64_t reserve_on(const config::cluster_config& config, uint64_t disk_bytes) {
+  return config.storage.reserve_mb != 0
+             ? uint64_t{config.storage.reserve_mb} << 20
+             : protocol::default_reserve(disk_bytes, uint64_t{config.storage.memtable_mb} << 20);
 }
 
 std::string former_member_text(const config::cluster_config& config, const config::node_config& me,

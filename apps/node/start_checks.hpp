@@ -34,6 +34,9 @@ std::vector<config::problem> check_start(config::cluster_config file, const std:
 std::vector<config::problem> check_start_and_data(config::cluster_config file, const std::string& node_name,
                                                   node_hooks* hooks = nullptr);
 
+/// The bytes that a node keeps free on a disk of this size.
+uint64_t reserve_on(const config::cluster_config& config, uint64_t disk_bytes);
+
 /// The reason why a node that has left cannot start.
 std::string former_member_text(const config::cluster_config& config, const config::node_config& me,
                                const protocol::ring& stored);

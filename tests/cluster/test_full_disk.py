@@ -277,6 +277,16 @@ class FullDisk(ClusterCase):
         for number in range(20):
             self.assertEqual([n1.ask("SET", "order", number, db=EVENTUAL), n3.ask("GET", "order", db=EVENTUAL)], ["OK", b"%d" % number])
 
+    def test_a_node_joins_only_when_its_disk_has_room(self):
+        cluster = self.cluster_on(200)
+        disk = Disk(self, cluster.directory / "disk-n2", 200)
+        with open(disk.path / "filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, 160 << 20)
+        cluster.newcomer("n2", cluster["n1"], data_dir=str(disk.path / "node")).start().wait_log("asks to join only when")
+        self.assertNotEqual(cluster["n1"].ctl("plan", "join", "n2").returncode, 0)
+        disk.free()
+        wait_until(lambda: cluster["n1"].ctl("plan", "join", "n2").returncode == 0, SOON, "n2 waits to join", 0.1)
+
     def test_no_tool_calls_the_copies_on_an_exhausted_disk_level(self):
         cluster = self.cluster_on(200, 200, 200)
         n1, _, n3 = cluster
