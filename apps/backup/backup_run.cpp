@@ -184,7 +184,10 @@ bool backup_run::save_bucket(size_t number) {
   if (o_.follow && how.by_snapshots && stays_empty(number))
     return true;
   auto last = try_bucket(number, how);
-  for (auto tries = 1; last == outcome::try_again && tries < snapshot_tries_max; ++tries) {
+  // In a rolling restart, each node gives up its primaries and gets them back, and both end the snapshots.
+  auto tries_max =
+      snapshot_tries_max + (order_of(bucket, point_).one_partition ? 0 : 2 * static_cast<int>(point_.nodes));
+  for (auto tries = 1; last == outcome::try_again && tries < tries_max; ++tries) {
     progress_->clear();
     std::cerr << fmt::format("bucket {} is {}: {}\n", bucket.name(),
                              how.by_snapshots    ? "read again"
@@ -192,7 +195,7 @@ bool backup_run::save_bucket(size_t number) {
                                                  : "saved key by key, not as of one moment",
                              harmless(std::exchange(why_, {})));
     if (how.by_snapshots)
-      std::this_thread::sleep_for(snapshot_pause * tries);
+      std::this_thread::sleep_for(snapshot_pause * std::min(tries, snapshot_tries_max));
     last = try_bucket(number, how);
   }
   if (last == outcome::stopped || interrupted())
