@@ -2,12 +2,27 @@
 #include "commands/collections/consumer_group.hpp"
 #include "commands/table.hpp"
 
+#include <map>
+
 namespace crema::commands {
 
 namespace {
 
 reply number_or_nil(std::optional<int64_t> x) { return x ? reply::integer(*x) : reply{}; }
 uint64_t elapsed_ms(uint64_t then_ms, const keyspace& keys) { return keys.now_ms() - std::min(keys.now_ms(), then_ms); }
+
+/// Walks the pending entries, or counts those of each consumer, whichever is less work.
+std::map<std::string, uint64_t> pending_by_consumer(const consumer_group& group, uint64_t pending) {
+  constexpr uint64_t entries_per_count = 16;
+  std::map<std::string, uint64_t> all;
+  if (pending < entries_per_count * group.consumer_count())
+    group.visit_pending(nullptr, {}, [&all](const pending_entry& x) { return ++all[x.consumer] > 0; });
+  else
+    for (const auto& x : group.consumers())
+      if (auto owned = group.pending_count(&x.name); owned > 0)
+        all[x.name] = owned;
+  return all;
+}
 
 reply pending_summary(const consumer_group& group, work_meter& meter) {
   auto count = group.pending_count();
@@ -19,9 +34,8 @@ reply pending_summary(const consumer_group& group, work_meter& meter) {
     return false;
   });
   reply_items owners{meter};
-  for (const auto& x : group.consumers())
-    if (auto owned = group.pending_count(&x.name); owned > 0)
-      owners.add(reply::array_of(reply::bulk(x.name), reply::bulk(std::to_string(owned))));
+  for (const auto& [name, owned] : pending_by_consumer(group, count))
+    owners.add(reply::array_of(reply::bulk(name), reply::bulk(std::to_string(owned))));
   return reply::array_of(reply::count(count), first.to_reply(), group.last_pending().to_reply(), owners.take());
 }
 
