@@ -409,6 +409,15 @@ private:
       add(level::note, fmt::format("{} to this node failed in the last minute", counted(count, "request")));
   }
 
+  /// A node does not know whether the partitions that it does not own have a sound replica.
+  bool runs_with_lost_keys() const {
+    return any_of(list_in(status_, "incidents"), [this](const json& x) {
+      return !text_in(x, "damage").empty() && any_of(members_, [&x](const json& m) {
+        return text_in(m, "name") == text_in(x, "name") && text_in(m, "state") == "up";
+      });
+    });
+  }
+
   std::string summary() const {
     name_list causes;
     for (const auto& x : found_)
@@ -419,8 +428,9 @@ private:
                                                                      : buckets_in_words(failing_, SIZE_MAX))
                   : has(level::failing) ? "some requests may be refused"
                   : status_.contains("clients_paused") ? text_in(status_, "clients_paused") + " wait"
-                  : !waiting_.empty() ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
-                                      : "all buckets still serve";
+                  : !waiting_.empty()     ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
+                  : runs_with_lost_keys() ? "only partitions with enough sound replicas serve"
+                                          : "all buckets still serve";
     if (!causes.empty())
       return fmt::format("{}{}; {}", causes.front(),
                          causes.size() > 1 ? ", and " + counted(causes.size() - 1, "more problem") : "", effect);

@@ -79,6 +79,11 @@ TEST_F(Verdict, NamesASlowDiskInItsFirstLine) {
   EXPECT_EQ(first_line(), "warning: the disk of n2 is slow; all buckets still serve");
 }
 
+TEST_F(Verdict, DoesNotVouchForThePartitionsOfADamagedMember) {
+  status["incidents"] = json::parse(R"([{"name": "n2", "damage": "it has lost keys of partition 7 of bucket carts"}])");
+  EXPECT_EQ(first_line(), "warning: n2 is damaged; only partitions with enough sound replicas serve");
+}
+
 TEST_F(Verdict, NeverSaysThatBucketsServeWhileRequestsFail) {
   auto well = status;
   for (const auto& [field, value] : std::vector<std::pair<const char*, json>>{{"/strong/0/read_only", "3"},
