@@ -221,6 +221,26 @@ class StaleNodes(CoverageCase):
         self.assert_error(cluster["n1"].ask("KV.SCAN", 0, db=2), "ERR")
 
 
+class Restarts(CoverageCase):
+    def test_a_sharded_bucket_is_read_again_twice_more_for_each_node(self):
+        cluster = self.cluster(1, buckets=[{"name": "default", "db": 0, "mode": "strong", "n": 1}], partitions=8)
+        node = cluster["n1"]
+        self.put(node, 0, named("a", 3000))
+        words = [BINARY, "backup", "saved", "--rate", "1000", "--address", f"{node.host}:{node.port}"]
+        backup = self.enterContext(subprocess.Popen(words, cwd=cluster.directory, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        self.addCleanup(backup.kill)
+        os.set_blocking(backup.stderr.fileno(), False)
+        told = bytearray()
+
+        def has_begun_again_five_times():
+            for _ in range(9):  # These end all earlier snapshots of the partition.
+                node.ask("KV.SNAPSHOT", 7, "OPEN")
+            told.extend(backup.stderr.buffer.read() or b"")
+            return told.count(b"is read again") >= 5 or backup.poll() is not None
+        wait_until(has_begun_again_five_times, 2 * SETTLES, "five tries have failed", 0.1)
+        self.assertEqual(backup.wait(2 * SETTLES), 0)
+
+
 class Vacated(CoverageCase):
     def test_a_member_that_its_vacating_did_not_wait_for_may_have_the_last_copy(self):
         cluster = self.cluster(4, buckets=[{"name": "default", "db": 0, "r": 1, "w": 2, "sloppy": False}], partitions=8, vacate_after_s=5)

@@ -282,7 +282,8 @@ class FullDisk(ClusterCase):
         disk = Disk(self, cluster.directory / "disk-n2", 200)
         with open(disk.path / "filler", "wb") as filler:
             os.posix_fallocate(filler.fileno(), 0, 160 << 20)
-        cluster.newcomer("n2", cluster["n1"], data_dir=str(disk.path / "node")).start().wait_log("asks to join only when")
+        newcomer = cluster.newcomer("n2", cluster["n1"], data_dir=str(disk.path / "node")).start()
+        wait_until(lambda: "asks to join only when" in newcomer.log_text(), SOON, "n2 says why it waits")
         self.assertNotEqual(cluster["n1"].ctl("plan", "join", "n2").returncode, 0)
         disk.free()
         wait_until(lambda: cluster["n1"].ctl("plan", "join", "n2").returncode == 0, SOON, "n2 waits to join", 0.1)

@@ -103,6 +103,22 @@ TEST(Metering, LoadsALargeValueOnceForManyQuestionsAboutItsField) {
   EXPECT_LT(cost_of(large_store(), "hrandfield widehash -1000"), load);
 }
 
+TEST(Metering, SumsUpPendingEntriesWithoutLookingAtIdleConsumers) {
+  auto cost_of_summary = [](size_t consumers) {
+    std::vector<arguments> steps{{"xadd", "new", "1-1", "f", "v"},
+                                 {"xgroup", "create", "new", "g", "0"},
+                                 {"xreadgroup", "group", "g", "busy", "streams", "new", ">"}};
+    for (size_t i = 0; i < consumers; ++i)
+      steps.push_back({"xgroup", "createconsumer", "new", "g", std::to_string(i)});
+    work_meter without, with;
+    small_store().attempt(steps, without);
+    steps.push_back({"xpending", "new", "g"});
+    EXPECT_EQ(small_store().attempt(steps, with).items.at(3).items.size(), 1);
+    return with.spent() - without.spent();
+  };
+  EXPECT_LT(cost_of_summary(5000), 5 * cost_of_summary(250));
+}
+
 /// A list of 132 zeros per reference, and one more, in one listpack, which LZF has compressed to about a ninetieth.
 std::string expanding_payload(size_t references) {
   auto count = 132 * references + 1;
