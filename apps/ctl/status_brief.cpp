@@ -196,6 +196,7 @@ json brief_status(json status) {
                                  "unusable_tls_files",
                                  "busy_scripts",
                                  "at_maxclients",
+                                 "tls_conflict",
                                  "tombstones",
                                  "uneven_data",
                                  "uneven_load",

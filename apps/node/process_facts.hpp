@@ -33,6 +33,7 @@ public:
   std::string log_level() const override { return crema::log_level(*env_->log); }
   int64_t certificate_ends() const override { return own_tls_ ? own_tls_->ends_at() : 0; }
   bool has_unusable_tls_files() const override { return own_tls_ && own_tls_->has_unusable_files(); }
+  tls::peer_trust tls_trust() const override { return own_tls_ ? own_tls_->trust() : tls::peer_trust{}; }
   uint64_t allow_more_files(uint64_t count) override {
     return std::min(count, allow_open_files(files_at_start_ + count, *env_->log) - files_at_start_);
   }

@@ -1,9 +1,11 @@
 #include "config/tls/credentials.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <array>
 #include <filesystem>
 #include <utility>
 
@@ -70,24 +72,61 @@ std::string refusal_by_peers(const files& which) {
   return why;
 }
 
+/// Takes over a list that OpenSSL has made.
+std::vector<certificate_ptr> owned(STACK_OF(X509) * list) {
+  std::vector<certificate_ptr> all;
+  while (auto* x = sk_X509_shift(list))
+    all.emplace_back(x);
+  sk_X509_free(list);
+  return all;
+}
+
+/// The node's certificate and as many authorities above it as are known, whether or not they are valid.
+std::vector<certificate_ptr> chain_of(SSL_CTX* context) {
+  STACK_OF(X509)* sent = nullptr;
+  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&sent));
+  verification_ptr verification{X509_STORE_CTX_new()};
+  if (!verification || X509_STORE_CTX_init(verification.get(), SSL_CTX_get_cert_store(context),
+                                           SSL_CTX_get0_certificate(context), sent) != 1)
+    return {};
+  X509_verify_cert(verification.get());
+  ERR_clear_error();
+  return owned(X509_STORE_CTX_get1_chain(verification.get()));
+}
+
 /// Of the node's certificate and the authorities above it, the one that ends first.
 chain_end first_end(SSL_CTX* context, const files& which) {
   auto* own = SSL_CTX_get0_certificate(context);
   chain_end first{end_of(own), fmt::format("{} ends on {}: renew it (crema tls add --force)", which.certificate,
                                            date_of(end_of(own)))};
-  STACK_OF(X509)* sent = nullptr;
-  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&sent));
-  verification_ptr verification{X509_STORE_CTX_new()};
-  if (!verification || X509_STORE_CTX_init(verification.get(), SSL_CTX_get_cert_store(context), own, sent) != 1)
-    return first;
-  X509_verify_cert(verification.get()); // It builds as much of the chain as there is, whether or not that is valid.
-  ERR_clear_error();
-  auto* chain = X509_STORE_CTX_get0_chain(verification.get());
-  for (int i = 1; i < sk_X509_num(chain); ++i)
-    if (auto* x = sk_X509_value(chain, i); end_of(x) < first.at)
-      first = {end_of(x), fmt::format("the authority '{}' above {} ends on {}: replace it", holder_of(x),
-                                      which.certificate, date_of(end_of(x)))};
+  for (const auto& x : chain_of(context))
+    if (auto end = end_of(x.get()); end < first.at)
+      first = {end, fmt::format("the authority '{}' above {} ends on {}: replace it", holder_of(x.get()),
+                                which.certificate, date_of(end))};
   return first;
+}
+
+/// Empty if a hash cannot be computed.
+std::vector<std::string> hashes_of_keys(const std::vector<certificate_ptr>& certificates) {
+  constexpr size_t kept_bytes = 8;
+  std::vector<std::string> all;
+  for (const auto& x : certificates) {
+    std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
+    if (X509_pubkey_digest(x.get(), EVP_sha256(), hash.data(), nullptr) != 1)
+      return {};
+    all.push_back(fmt::format("{:02x}", fmt::join(hash.begin(), hash.begin() + kept_bytes, "")));
+  }
+  return all;
+}
+
+peer_trust trust_of(SSL_CTX* context) {
+  constexpr size_t trusted_max = 32; // The lists go to all members.
+  peer_trust x;
+  if (auto chain = chain_of(context); !chain.empty() && X509_self_signed(chain.back().get(), 0) == 1)
+    x.chain = hashes_of_keys(chain);
+  if (auto trusted = owned(X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context))); trusted.size() <= trusted_max)
+    x.trusted = hashes_of_keys(trusted);
+  return x;
 }
 
 std::string warning_of(const chain_end& end) { return std::time(nullptr) + renew_before_s < end.at ? "" : end.warning; }
@@ -171,8 +210,10 @@ std::string credentials::read() {
     SSL_CTX_set_client_CA_list(clients.get(), SSL_load_client_CA_file(files_.authority.c_str()));
   }
   auto end = first_end(peers.get(), files_);
+  auto trust = how_.peers != use::off ? trust_of(peers.get()) : peer_trust{};
   std::lock_guard lock{mutex_};
   end_ = std::move(end);
+  trust_ = std::move(trust);
   peers_ = std::move(peers);
   clients_ = std::move(clients);
   return {};
@@ -186,6 +227,11 @@ ssl_ptr credentials::connection(role other) const {
 std::time_t credentials::ends_at() const {
   std::lock_guard lock{mutex_};
   return end_.at;
+}
+
+peer_trust credentials::trust() const {
+  std::lock_guard lock{mutex_};
+  return trust_;
 }
 
 std::vector<std::string> credentials::state_of_files() const {

@@ -3,6 +3,7 @@
 
 #include "config/cluster_config.hpp"
 #include "config/tls/certificate.hpp"
+#include "config/tls/peer_trust.hpp"
 
 #include <atomic>
 #include <memory>
@@ -54,6 +55,7 @@ public:
 
   /// When the certificate ends, or before it an authority above it.
   std::time_t ends_at() const;
+  peer_trust trust() const;
   /// True if refresh() has refused the files as they are now.
   bool has_unusable_files() const { return has_unusable_files_; }
 
@@ -75,6 +77,7 @@ private:
   const std::string node_;
   std::vector<std::string> seen_, last_look_; ///< state_of_files(): when they were read last, and when looked at.
   chain_end end_;
+  peer_trust trust_;
   std::time_t warned_ = 0;
   std::atomic<bool> has_unusable_files_ = false;
   mutable std::mutex mutex_;

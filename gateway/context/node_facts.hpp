@@ -4,6 +4,7 @@
 
 #include "base/result.hpp"
 #include "commands/function_library.hpp"
+#include "config/tls/peer_trust.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/ring/bucket_keys.hpp"
 #include "protocol/sync/settled_writes.hpp"
@@ -28,6 +29,7 @@ public:
   virtual int64_t certificate_ends() const { return 0; }
   /// True if the TLS files have changed and cannot be used, so that the node would not start with them.
   virtual bool has_unusable_tls_files() const { return false; }
+  virtual tls::peer_trust tls_trust() const { return {}; }
   /// Raises the limit of open files by `count` above what the node has arranged at its start, if the system allows it.
   /// @returns how many more files the system allows, at most `count`.
   virtual uint64_t allow_more_files(uint64_t count) { return count; }

@@ -8,9 +8,31 @@
 #include "gateway/context/event_log.hpp"
 #include "gateway/context/verdict.hpp"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace crema::gateway {
+
+namespace {
+
+/// Takes the lists of tls::peer_trust out of the members. @returns the first refusal in words, or nothing.
+std::string take_tls_conflict(nlohmann::json& members) {
+  std::map<std::string, tls::peer_trust> all;
+  for (auto& m : members) {
+    all[config::text_in(m, "name")] = {config::texts_in(m, "tls_chain"), config::texts_in(m, "tls_trusted")};
+    m.erase("tls_chain");
+    m.erase("tls_trusted");
+  }
+  for (const auto& [name, x] : all)
+    for (const auto& [other_name, other] : all)
+      if (x.refuses(other))
+        return fmt::format("{} does not trust the authority of {}'s certificate, so their next link would fail", name,
+                           other_name);
+  return {};
+}
+
+} // namespace
 
 std::string own_troubles(const resp::environment& env) {
   constexpr int64_t hour_s = 3600;
@@ -23,6 +45,8 @@ std::string own_troubles(const resp::environment& env) {
     troubles["certificate_left_ms"] = std::max<int64_t>(left_s < hour_s ? left_s : left_s / hour_s * hour_s, 0) * 1000;
   if (env.facts().has_unusable_tls_files())
     troubles["unusable_tls_files"] = true;
+  if (auto trust = env.facts().tls_trust(); !trust.chain.empty() || !trust.trusted.empty())
+    troubles.update({{"tls_chain", trust.chain}, {"tls_trusted", trust.trusted}});
   if (auto names = env.facts().slow_peers(); !names.empty())
     troubles["slow_peers"] = names;
   return json_text(troubles);
@@ -51,10 +75,14 @@ std::function<std::string(std::string)> status_completer(resp::environment& env)
       if (auto told = parse_json(value_or(troubles, config::text_in(m, "name"), {}));
           told.is_object() && config::text_in(m, "state") == "up")
         m.update(told);
+    auto tls_obstacle = take_tls_conflict(tree["members"]);
+    if (!tls_obstacle.empty())
+      tree["tls_conflict"] = tls_obstacle;
     for (const auto& m : config::list_in(tree, "members"))
-      if (m.contains("unusable_tls_files") && tree.contains("stop_check"))
-        tree["stop_check"]["cluster"] =
-            config::text_in(m, "name") + " could not start again, because it cannot use its new TLS files";
+      if (m.contains("unusable_tls_files"))
+        tls_obstacle = config::text_in(m, "name") + " could not start again, because it cannot use its new TLS files";
+    if (!tls_obstacle.empty() && tree.contains("stop_check"))
+      tree["stop_check"]["cluster"] = tls_obstacle;
     tree["verdict"] = verdict_of(tree);
     return json_text(tree);
   };

@@ -239,6 +239,7 @@ private:
     add_field(level::failing, "out_of_memory", "a memory budget is used up");
     add_field(number_in(counters_, "tombstone_level") > 1 ? level::failing : level::warning, "tombstones",
               "tombstones pile up");
+    add_field(level::warning, "tls_conflict", "the members' TLS files do not match");
     add_field(level::failing, "slow_links", "the links are too slow");
     if (auto text = text_in(status_, "paused"); !text.empty())
       found_.push_back({level::warning, "a change is paused", text + "; `crema ctl resume` continues it"});

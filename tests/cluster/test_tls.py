@@ -342,6 +342,20 @@ class Peers(TlsCase):
             self.assertEqual((node.sees("n1", "up"), node.sees("n2", "up"), node.sees("n3", "up")), (True, True, False))
             wait_until(lambda node=node: "does not speak TLS" in node.status()["members"][2]["why"], CHANGE, "the status says why")
 
+    def test_files_of_another_authority_are_in_the_verdict_and_fail_the_stop_check(self):
+        cluster, other = self.prepared(2), self.prepared(2)
+        shutil.copytree(cluster.tls, cluster.directory / "own")
+        files = {"authority": "own/ca.crt", "certificate": "own/n2.crt", "key": "own/n2.key"}
+        for node, section in zip(cluster, ({}, files)):
+            self.use(cluster, node, peers="require", clients="off", **section)
+            node.start()
+        cluster.wait_ready()
+        for source in other.tls, cluster.tls:
+            shutil.copytree(source, cluster.directory / "own", dirs_exist_ok=True, copy_function=shutil.copyfile)
+            is_wrong = source == other.tls
+            wait_until(lambda x=is_wrong: ("do not match" in cluster["n1"].status()["verdict"]["summary"]) == x, 3 * CHANGE, "n1 knows", 0.2)
+            self.assertEqual("n1 does not trust the authority of n2" in cluster["n1"].ctl("ok-to-stop").stderr, is_wrong)
+
     def test_a_node_joins_where_tls_is_required(self):
         cluster = self.prepared(2)
         section = {"peers": "require", "clients": "allow"}
