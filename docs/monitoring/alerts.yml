@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} finds a member slow: `crema ctl status` names the member and
-            the cause under slow.
+            the cause.
           docs: docs/guide/troubleshooting.md#a-slow-node
 
       - alert: CremaLinksTooSlow
@@ -68,7 +68,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} cannot serve because of its disk, its ring or a stuck thread: `crema ctl status` shows the
-            cause under unfit. Repair the disk, or restart or replace the node.
+            cause. Repair the disk, or restart or replace the node.
           docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaMemberDamaged
@@ -88,7 +88,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            A change of the members or a failover cannot proceed: `crema ctl status` shows the cause and the way out under blocked.
+            A change of the members or a failover cannot proceed: `crema ctl status` shows the cause and the way out.
           docs: docs/guide/change-the-cluster.md#plan-commit-watch
 
       - alert: CremaTimeUnconfirmed
@@ -182,7 +182,7 @@ groups:
         annotations:
           summary: >-
             The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off, so that one more wrong clock may mislead all
-            members: run NTP there until clock_ahead_ms in `crema ctl status` is near 0.
+            members: run NTP there until clock_ahead_ms in `crema ctl status --details` is near 0.
           docs: docs/reference/deployment.md#clocks
 
       - alert: CremaCertificateEnds
@@ -230,7 +230,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The copies of an absent member cannot be restored: `crema ctl status` shows the reason under vacating.
+            The copies of an absent member cannot be restored: `crema ctl status` shows the reason.
           docs: docs/guide/monitor.md#is-the-cluster-healthy
 
       - alert: CremaMemberVacated

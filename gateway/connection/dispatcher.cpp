@@ -207,7 +207,9 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
     c.reply.error(admitted.error().text);
   else if (admitted)
     start(c);
-  if (auto weight = admitted && spec.takes_keys() ? client_.stats.sampler.weight_of_next(c.began_us) : 0; weight > 0)
+  auto is_refused = !c.asked && std::string_view(buffer).substr(begins_at).starts_with('-');
+  if (auto weight = admitted && !is_refused && spec.takes_keys() ? client_.stats.sampler.weight_of_next(c.began_us) : 0;
+      weight > 0)
     count_key_use(c, weight);
   if (client_.tracking.on)
     track_command(c);

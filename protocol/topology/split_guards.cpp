@@ -47,7 +47,9 @@ std::string with_rejections(std::string text, const ring& now, const std::functi
   auto running = rejections_in_words(now, rejecting, [&is_up](const member& m) { return !is_up(m.id); });
   auto cure = running.empty() ? "" : cure_of_minority(now, is_up);
   if (auto at = text.find(cure); !cure.empty() && at != std::string::npos)
-    text.replace(at, cure.size(), "a majority of the members: " + running + ". Correct that, and restart the node");
+    text.replace(at, cure.size(),
+                 "a majority of the members: " + running +
+                     ". Correct that, and restart the node if it goes on refusing");
   return text;
 }
 

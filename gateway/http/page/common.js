@@ -109,7 +109,8 @@ function offer(id, options) {
 
 async function ask(path, options = {}) {
   const url = new URL(path, location.origin + location.pathname); // fetch() refuses a URL that has a password.
-  const answer = await fetch(url, {...options, cache: "no-store", signal: AbortSignal.timeout(patience)});
+  const answer = await fetch(url, {...options, cache: "no-store", signal: AbortSignal.timeout(patience)}).catch(
+    cause => Promise.reject(new Error("the node does not answer", {cause})));
   const text = await answer.text();
   if (answer.ok)
     return text;

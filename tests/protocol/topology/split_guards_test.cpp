@@ -42,7 +42,7 @@ TEST(SplitGuards, ARunningMemberIsNeitherForcedOutNorAdvisedToBe) {
   EXPECT_EQ(with_rejections(text, now, only_first, {}), text);
   EXPECT_EQ(with_rejections(text, now, only_first, rejecting),
             "waits for a majority of the members: n1 is running, but refuses the link (another secret). Correct that, "
-            "and restart the node");
+            "and restart the node if it goes on refusing");
 }
 
 } // namespace
