@@ -227,7 +227,7 @@ class Restarts(CoverageCase):
         node = cluster["n1"]
         self.put(node, 0, named("a", 3000))
         words = [BINARY, "backup", "saved", "--rate", "1000", "--address", f"{node.host}:{node.port}"]
-        backup = self.enterContext(subprocess.Popen(words, cwd=cluster.directory, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        backup = self.enterContext(subprocess.Popen(words, cwd=cluster.directory, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.addCleanup(backup.kill)
         os.set_blocking(backup.stderr.fileno(), False)
         told = bytearray()
@@ -235,7 +235,7 @@ class Restarts(CoverageCase):
         def has_begun_again_five_times():
             for _ in range(9):  # These end all earlier snapshots of the partition.
                 node.ask("KV.SNAPSHOT", 7, "OPEN")
-            told.extend(backup.stderr.buffer.read() or b"")
+            told.extend(backup.stderr.read() or b"")
             return told.count(b"is read again") >= 5 or backup.poll() is not None
         wait_until(has_begun_again_five_times, 2 * SETTLES, "five tries have failed", 0.1)
         self.assertEqual(backup.wait(2 * SETTLES), 0)

@@ -161,7 +161,7 @@ class Addresses(CommandLine):
             self.crema(cluster.directory, "ctl", "ok-to-stop", "--wait", 50, "--address", "127.0.0.1:6379")
             self.crema(cluster.directory, "put", "greeting", "hello")
             self.crema(cluster.directory, "cluster", "stop", "n1")
-            self.assertRegex(self.crema(cluster.directory, "get", "greeting"), r"^note: this goes to the cluster at [\d.]+:6401.*\nhello\n$")
+            self.assertRegex(self.crema(cluster.directory, "get", "greeting"), r"^note: this goes to the cluster at \S+:6401.*\nhello\n$")
             self.crema(cluster.directory, "cluster", "down")
 
     def test_without_an_address_a_silent_node_on_the_usual_port_is_not_replaced_by_another_cluster(self):

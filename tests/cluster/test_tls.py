@@ -353,7 +353,8 @@ class Peers(TlsCase):
         for source in other.tls, cluster.tls:
             shutil.copytree(source, cluster.directory / "own", dirs_exist_ok=True, copy_function=shutil.copyfile)
             is_wrong = source == other.tls
-            wait_until(lambda x=is_wrong: ("do not match" in cluster["n1"].status()["verdict"]["summary"]) == x, 3 * CHANGE, "n1 knows", 0.2)
+            wait_until(lambda x=is_wrong: ("do not match" in cluster["n1"].status()["verdict"]["summary"]) == x,
+                       3 * CHANGE, "n1 knows", 0.2)
             self.assertEqual("n1 does not trust the authority of n2" in cluster["n1"].ctl("ok-to-stop").stderr, is_wrong)
 
     def test_a_node_joins_where_tls_is_required(self):
