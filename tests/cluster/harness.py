@@ -284,6 +284,12 @@ class Cluster:
                        max(0.1, deadline - time.monotonic()), f"{node.name} sees {', '.join(names)} up")
         return self
 
+    def wait_complete(self):
+        """A new node serves before it has heard from enough owners that its partitions are empty."""
+        for node in self.running():
+            wait_until(lambda x=node: x.status()["counters"]["vnodes_incomplete"] == 0, START_DEADLINE, f"{node.name} is complete")
+        return self
+
     def wait_down(self, name, seconds, by=None):
         """Every other running node sees `name` as not up."""
         deadline = time.monotonic() + seconds

@@ -3,6 +3,7 @@
 import itertools
 import json
 import math
+import re
 
 import browser
 from harness import SLOWNESS, ClusterCase, wait_until
@@ -124,7 +125,8 @@ class Page(ClusterCase):
         page.wait_text("#busiest", "popular")
         page.wait_text("#largest", "long\tstring\t–\t50 kB")
         self.assertRegex(page.text("#slow"), r"n2\t.*GET popular")
-        self.assertRegex(page.text("#members"), r"\nn2\t✓ up\t[\d.,]+\t[\d.]+ .s\t[\d.]+ %\t[\d.,]+ .B\t")
+        row = re.compile(r"\nn2\t✓ up\t[\d.,]+\t[\d.]+ .s\t[\d.]+ %\t[\d.,]+ .B\t")
+        wait_until(lambda: n2.ask("GET", "popular") is None and row.search(page.text("#members")), 40 * SLOWNESS, "n2 has figures", 0.2)
         self.assertIn("h0", page.run("return document.querySelector('#graph-cpu path:last-child').getAttribute('d')"))
         page.run("document.querySelector('#largest button').click()")
         page.wait_text("#replicas", "(50 kB)")
