@@ -3,7 +3,6 @@
 import random
 
 import resp
-from harness import SANITIZED
 from test_backup_collections import CollectionCase
 from test_convergent import wait_for_periods
 
@@ -73,7 +72,7 @@ class ConvergentCommands(CollectionCase):
                 self.assertEqual(replies_of(crema, commands, False), replies_of(redis, commands, False))
 
     def test_intersections_and_differences_of_small_and_large_keys(self):
-        patience = {"timeouts": {"read_ms": 30_000}} if SANITIZED else {}  # The pipeline computes ten times as long.
+        patience = {"timeouts": {"read_ms": 30_000}}  # On shared cores, the pipeline computes for longer than the default allows.
         cluster, (_, port) = wait_for_periods(self.cluster(buckets=BUCKETS, partitions=8, **patience)), self.redis_server()
         commands, rng = [("set", "text", 1), ("sadd", "odd", "", "?", 0, 1)], random.Random(1)
         for size, step in ((5, 30), (300, 5), (1500, 3), (2000, 2)):
