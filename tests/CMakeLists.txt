@@ -15,6 +15,11 @@ if(CREMA_SANITIZE)
 endif()
 math(EXPR simulation_timeout "1800 * ${slowness}")
 
+# Only this file knows the path of the tree, so that ccache can share all others between checkouts.
+add_library(test_support STATIC support/source_file.cpp)
+target_link_libraries(test_support PRIVATE crema_options)
+target_compile_definitions(test_support PRIVATE CREMA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
 # crema_long_test(FOLDER TEST [VARIABLE=VALUE]): only `scripts/check long` runs this unit test in full. With a variable,
 # scripts/test runs a shorter form of it. Call it before crema_tests(FOLDER).
 function(crema_long_test folder test)
@@ -63,8 +68,7 @@ function(crema_tests folder)
     target_link_options(${program} PRIVATE "LINKER:--whole-archive,$<TARGET_FILE:${library}>,--no-whole-archive")
   endforeach()
   foreach(target IN LISTS targets)
-    target_link_libraries(${target} PRIVATE ${of_UNPARSED_ARGUMENTS} GTest::gtest GTest::gtest_main rapidcheck)
-    target_compile_definitions(${target} PRIVATE CREMA_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CREMA_BINARY_DIR="${CMAKE_BINARY_DIR}")
+    target_link_libraries(${target} PRIVATE ${of_UNPARSED_ARGUMENTS} test_support GTest::gtest GTest::gtest_main rapidcheck)
     if(folder MATCHES "protocol|storage|gateway|actors|simulation")
       crema_precompile(${target} gtest/gtest.h)
     endif()

@@ -3,6 +3,7 @@
 
 #include "base/types.hpp"
 #include "commands/table.hpp"
+#include "tests/support/source_file.hpp"
 
 #include <gtest/gtest.h>
 
@@ -30,8 +31,7 @@ inline void PrintTo(const reply& x, std::ostream* out) {
 /// The program of "redis74", "redis8" or "valkey", if scripts/deps has installed it.
 inline std::optional<std::string> newer_server(const std::string& name) {
   const auto* folder = std::getenv("CREMA_PEERS");
-  auto path =
-      std::string{folder != nullptr ? folder : CREMA_SOURCE_DIR "/build/peers"} + "/" + name + "/bin/redis-server";
+  auto path = (folder != nullptr ? folder : source_file("build/peers")) + "/" + name + "/bin/redis-server";
   return std::filesystem::exists(path) ? std::optional{path} : std::nullopt;
 }
 

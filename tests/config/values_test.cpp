@@ -1,5 +1,6 @@
 // What a good document means: its values, the defaults, the examples, lookups, and the fingerprint of single changes.
 #include "tests/config/config_documents.hpp"
+#include "tests/support/source_file.hpp"
 
 #include <gtest/gtest.h>
 
@@ -189,7 +190,7 @@ TEST(ConfigValues, EveryExampleLoads) {
                                             {"five-nodes-two-zones.json", 5U, 2U, 1U},
                                             {"six-nodes-three-zones.json", 6U, 3U, 1U},
                                             {"six-nodes-two-groups.json", 6U, 1U, 2U}}) {
-    auto result = load_config(std::string{CREMA_SOURCE_DIR} + "/config/" + file);
+    auto result = load_config(source_file("config/") + file);
     ASSERT_TRUE(result.config) << file << "\n" << describe(result);
     EXPECT_EQ(result.config->nodes.size(), nodes);
     std::set<std::string> names, group_names;

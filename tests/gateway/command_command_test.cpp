@@ -2,6 +2,7 @@
 #include "dialogue.hpp"
 
 #include "gateway/wire/command_table.hpp"
+#include "tests/support/source_file.hpp"
 
 #include <gtest/gtest.h>
 
@@ -57,7 +58,7 @@ TEST(CommandCommand, FindsKeys) {
 
 TEST(CommandTable, IsWhatTheReferencePageShows) {
   std::ostringstream page;
-  page << std::ifstream{CREMA_SOURCE_DIR "/docs/reference/commands.md"}.rdbuf();
+  page << std::ifstream{source_file("docs/reference/commands.md")}.rdbuf();
   EXPECT_TRUE(page.str() == command_reference()) << "run: crema commands > docs/reference/commands.md";
 }
 

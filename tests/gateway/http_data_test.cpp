@@ -11,6 +11,7 @@
 #include "dialogue.hpp"
 #include "memory_backend.hpp"
 #include "test_client.hpp"
+#include "tests/support/source_file.hpp"
 
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
@@ -351,7 +352,7 @@ TEST_F(HttpData, ThePageRunsOnlyWhatIsInIt) {
   EXPECT_EQ(page.header("Content-Type"), "text/html; charset=utf-8");
   for (const std::string name : {"style.css", "common.js", "replicas.js", "main.js"}) {
     std::ostringstream source;
-    source << std::ifstream(CREMA_SOURCE_DIR "/gateway/http/page/" + name).rdbuf();
+    source << std::ifstream(source_file("gateway/http/page/" + name)).rdbuf();
     EXPECT_TRUE(!source.str().empty() && page.body.contains(source.str())) << name;
   }
   auto policy = page.header("Content-Security-Policy");
@@ -453,7 +454,7 @@ TEST_F(HttpData, TheDocumentNamesWhatTheServerAnswers) {
 }
 
 TEST(HttpProblems, AreAllInTheManual) {
-  std::ifstream file(CREMA_SOURCE_DIR "/docs/reference/http.md");
+  std::ifstream file(source_file("docs/reference/http.md"));
   std::stringstream manual;
   manual << file.rdbuf();
   for (const auto& x : http::all_problems())

@@ -9,6 +9,7 @@
 #include "protocol/data/context.hpp"
 #include "tests/protocol/memory_sink.hpp"
 #include "tests/support/seed_count.hpp"
+#include "tests/support/source_file.hpp"
 
 #include <gtest/gtest.h>
 
@@ -298,7 +299,7 @@ std::string replay::step(std::string_view line) {
 
 void replay_schedules(conflict_rule rule, const std::string& kind) {
   auto seeds = seed_count(300);
-  auto command = "PYTHONHASHSEED=0 python3 -B '" CREMA_SOURCE_DIR "/tests/protocol/spec/trace.py' " + kind + " 0 " +
+  auto command = "PYTHONHASHSEED=0 python3 -B '" + source_file("tests/protocol/spec/trace.py") + "' " + kind + " 0 " +
                  std::to_string(seeds);
   std::unique_ptr<FILE, int (*)(FILE*)> pipe(popen(command.c_str(), "r"), pclose);
   ASSERT_TRUE(pipe);
