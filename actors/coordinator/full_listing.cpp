@@ -23,8 +23,12 @@ public:
   full_listing(listing_port& port, const protocol::bucket& bucket, list_query query)
       : port_(port), query_(std::move(query)), sloppy_(bucket.sloppy), is_convergent_(bucket.is_convergent()),
         owners_(port.nodes().owners_of(query_.what.partition, bucket)),
-        w_(std::min<size_t>({bucket.w, bucket.beside().w, owners_.size()})),
-        vacating_excuses_(!protocol::promises_overlap(bucket, bucket.present(), owners_.size())) {}
+        w_(std::min<size_t>({bucket.w, bucket.beside().w, owners_.size()})) {
+    const auto& ring = port.nodes().ring();
+    for (const auto& m : ring.members)
+      if (protocol::may_hold_last_copy(ring, m.id, bucket, owners_.size()))
+        last_holders_.push_back(m.id);
+  }
 
   void begin() {
     const auto& nodes = port_.nodes();
@@ -124,10 +128,8 @@ private:
     query_.answer(std::move(page));
   }
 
-  /// The owners may have been filled without a vacated member, although its writes had no other copy left.
   size_t fewest_holders() const {
-    auto is_vacated = [this](const auto& x) { return port_.nodes().ring().is_vacated(x.first); };
-    return vacating_excuses_ && any_of(unread_, is_vacated) ? 1 : w_;
+    return any_of(last_holders_, [this](node_id x) { return unread_.contains(x); }) ? 1 : w_;
   }
 
   void judge() {
@@ -155,7 +157,7 @@ private:
   bool sloppy_, is_convergent_;
   std::vector<node_id> owners_;
   size_t w_;
-  bool vacating_excuses_;
+  std::vector<node_id> last_holders_; // Vacated members that may have the only copy of a write.
   size_t voters_ = 0;
   std::set<node_id> voters_up_;
   size_t awaited_ = 0;                    // One more while requests are being sent, because a refusal can come at once.

@@ -10,6 +10,7 @@
 #include "protocol/partition_ranges.hpp"
 #include "protocol/ring/cluster_clients.hpp"
 #include "protocol/ring/copysets.hpp"
+#include "protocol/ring/vacated_owners.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/sizes/uneven_load.hpp"
@@ -64,6 +65,9 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
                     {"not_in_sync", lagging},
                     {"read_only", protocol::ranges(found.read_only)},
                     {"waits_for", cure}});
+    for (const auto& [node, count] : found.lagging)
+      if (has_slow_disk(st, node) && cure == obstacle_of(st, node))
+        list.back()["slow_disk"] = st.env->name_of(node);
     if (!found.without_quorum.empty() && protocol::serves_all_after_failover(*st.ring, b, able))
       list.back()["fails_over"] = true;
   }
@@ -361,6 +365,9 @@ struct gathering {
       entry.update({{"id", b.id}, {"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
       if (auto zones = protocol::zones_without_quorum(*ring, b, facts, incomplete); !zones.empty())
         entry["zones_without_quorum"] = zones;
+      for (const auto& m : ring->members)
+        if (protocol::may_hold_last_copy(*ring, m.id, b, ring->owners_of(0, b).size()))
+          entry["last_copies_may_be_at"].push_back(m.name);
     }
     if (sums["agreement_blocked"] > 0)
       status["blocked"] = cure_of_new_directories;

@@ -8,10 +8,15 @@
 
 namespace crema {
 
+bool has_slow_disk(const node_state& st, node_id node) {
+  return st.env->shared->leases.sync_times_of(node).held.count() > 0;
+}
+
 std::string obstacle_of(const node_state& st, node_id owner) {
-  if (auto held = st.env->shared->leases.sync_times_of(owner).held; held.count() > 0)
+  if (has_slow_disk(st, owner))
     return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
-                       st.env->name_of(owner), held / std::chrono::milliseconds{1});
+                       st.env->name_of(owner),
+                       st.env->shared->leases.sync_times_of(owner).held / std::chrono::milliseconds{1});
   if (owner != st.env->self && st.env->shared->leases.pace_of(owner).peer != protocol::peer_pace::quick)
     return st.env->name_of(owner) + " to be quick again";
   std::string links;
@@ -54,7 +59,7 @@ std::string cure_of_stall(const node_state& st, protocol::monotonic now) {
   for (const auto& m : ring.members)
     if (!is_up(m.id) || !st.facts.fault_of(m.id).empty())
       hindered.absent.insert(m.id);
-    else if (leases.sync_times_of(m.id).held.count() > 0 ||
+    else if (has_slow_disk(st, m.id) ||
              (m.id != st.env->self && leases.pace_of(m.id).peer >= protocol::peer_pace::slow))
       hindered.slow.insert(m.id);
   if (hindered.absent.empty() && hindered.without_room.empty() && hindered.slow.empty() && hindered.damaged.empty())

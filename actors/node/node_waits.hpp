@@ -5,6 +5,7 @@
 
 namespace crema {
 
+bool has_slow_disk(const node_state& st, node_id node);
 /// The reason why a running replica is not in sync; empty if this node knows of none.
 std::string obstacle_of(const node_state& st, node_id owner);
 std::function<bool(node_id)> who_takes_requests(const node_state& st);

@@ -143,7 +143,6 @@ void pipeline::learn(const nlohmann::json& status) {
   }
   partitions_ = static_cast<uint32_t>(number_in(status, "partitions"));
   buckets_.clear();
-  auto has_vacated = any_of(list_in(status, "members"), [](const nlohmann::json& m) { return m.contains("vacated"); });
   for (const auto& b : list_in(status, "buckets")) {
     buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
                         text_in(b, "mode") != "strong" && text_in(b, "conflict") == "siblings",
@@ -152,7 +151,7 @@ void pipeline::learn(const nlohmann::json& status) {
     buckets_.back().id = text_in(b, "id");
     buckets_.back().keep_changes_s = number_in(b, "keep_changes_s");
     buckets_.back().least_w = std::min(number_in(b, "w"), number_in(b.contains("next") ? b["next"] : b, "w"));
-    if (has_vacated && number_in(b, "r") + number_in(b, "w") <= number_in(b, "n"))
+    if (b.contains("last_copies_may_be_at"))
       buckets_.back().least_w = std::min<uint64_t>(buckets_.back().least_w, 1);
     buckets_.back().writes_beyond_majority = number_in(b, "w") > number_in(b, "n") / 2 + 1;
     buckets_.back().evicts_expiring =

@@ -321,6 +321,7 @@ private:
   /// Buckets in the same trouble share a line.
   void add_buckets() {
     std::map<std::string, name_list> by_trouble;
+    std::map<std::string, std::string> brief_of;
     name_list short_of_copies;
     auto strong = list_in(status_, "strong"), buckets = list_in(status_, "buckets");
     for (const auto& b : buckets) {
@@ -338,6 +339,8 @@ private:
                               trouble.empty() ? "" : "; ", trouble);
       if (lacks_quorum || is_unserved)
         failing_.push_back(name);
+      else if (row != nullptr && row->contains("slow_disk"))
+        brief_of[trouble] = "the disk of " + text_in(*row, "slow_disk") + " is slow";
       if (!trouble.empty())
         by_trouble[trouble].push_back(name);
       else if (number_in(b, "copies_live") < number_in(b, "copies_wanted"))
@@ -345,20 +348,10 @@ private:
     }
     fails_everywhere_ = failing_.size() == buckets.size();
     for (const auto& [trouble, names] : by_trouble)
-      found_.push_back(
-          {level::warning, slow_disk_in(trouble), buckets_in_words(names, buckets.size()) + ": " + trouble});
+      found_.push_back({level::warning, brief_of[trouble], buckets_in_words(names, buckets.size()) + ": " + trouble});
     if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
       add(level::warning, "replicas are catching up",
           "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
-  }
-
-  /// Empty unless a bucket waits for nothing but a slow disk.
-  static std::string slow_disk_in(const std::string& trouble) {
-    constexpr std::string_view prefix = "waiting for ";
-    auto end = trouble.find(" to be quick again (a sync");
-    return trouble.starts_with(prefix) && end != std::string::npos && !trouble.contains(';')
-               ? trouble.substr(prefix.size(), end - prefix.size()) + " is slow"
-               : "";
   }
 
   static std::string buckets_in_words(const name_list& names, size_t all) {

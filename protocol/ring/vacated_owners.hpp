@@ -18,4 +18,9 @@ inline bool is_excused(const ring& now, node_id owner, const bucket& b, const qu
   return m != nullptr && m->is_vacated() && !promises_overlap(b, x, owners);
 }
 
+/// The owners may have been filled without such a member, although its writes had no other copy left.
+inline bool may_hold_last_copy(const ring& now, node_id node, const bucket& b, size_t owners) {
+  return !b.has_primaries() && is_excused(now, node, b, b.present(), owners);
+}
+
 } // namespace crema::protocol

@@ -80,11 +80,9 @@ private:
     return x;
   }
 
-  /// The vacating of such a member has gone on even if the other holders of its writes had lost their copies.
   bool removes_excused_member(const bucket& b, size_t owners) const {
-    return !b.has_primaries() && any_of(gone_, [&](node_id x) {
-      return !doubts_.emptied.contains(x) && is_excused(now_, x, b, b.present(), owners);
-    });
+    return any_of(gone_,
+                  [&](node_id x) { return !doubts_.emptied.contains(x) && may_hold_last_copy(now_, x, b, owners); });
   }
 
   /// A fallback that is being refilled has lost its hints too.

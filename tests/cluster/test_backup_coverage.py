@@ -238,18 +238,23 @@ class Restarts(CoverageCase):
             told.extend(backup.stderr.read() or b"")
             return told.count(b"is read again") >= 5 or backup.poll() is not None
         wait_until(has_begun_again_five_times, 2 * SETTLES, "five tries have failed", 0.1)
+        self.assertGreaterEqual(told.count(b"is read again"), 5, told)
         self.assertEqual(backup.wait(2 * SETTLES), 0)
 
 
 class Vacated(CoverageCase):
     def test_a_member_that_its_vacating_did_not_wait_for_may_have_the_last_copy(self):
-        cluster = self.cluster(4, buckets=[{"name": "default", "db": 0, "r": 1, "w": 2, "sloppy": False}], partitions=8, vacate_after_s=5)
+        cluster = self.cluster(4, buckets=[{"name": "default", "db": 0, "r": 1, "w": 2, "sloppy": False, "keep_changes_s": 600}],
+                               partitions=8, vacate_after_s=5)
         node = cluster["n1"]
         self.put(node, 0, named("a"))
+        self.tool([node], "backup", "followed")
         self.assertEqual(node.ctl("ok-to-stop", "--wait", int(SETTLES), timeout=2 * SETTLES).returncode, 0)
         cluster["n4"].kill()
         wait_until(lambda: node.status()["members"][3].get("vacated"), 2 * SETTLES, "n4 is vacated", 0.2)
-        self.assertIn("complete except for the last writes of n4", self.tool([node], "backup", "saved").stdout)
+        self.assertEqual(node.status()["buckets"][0]["last_copies_may_be_at"], ["n4"])
+        for directory in ("saved", "followed"):  # The first lists the keys, and the second reads the feed.
+            self.assertIn("complete except for the last writes of n4", self.tool([node], "backup", directory).stdout)
         wait_until(lambda: "MAY BE LOST" in node.ctl("plan", "remove", "n4").stdout, SETTLES, "the plan warns", 0.2)
 
 

@@ -76,6 +76,7 @@ TEST_F(Verdict, GivesASlowMemberOneCauseAndItsAge) {
 TEST_F(Verdict, NamesASlowDiskInItsFirstLine) {
   status["strong"][0]["waits_for"] =
       "the disk of n2 to be quick again (a sync took 233 ms), or the node to be replaced";
+  status["strong"][0]["slow_disk"] = "n2";
   EXPECT_EQ(first_line(), "warning: the disk of n2 is slow; all buckets still serve");
 }
 
