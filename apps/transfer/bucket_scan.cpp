@@ -58,11 +58,13 @@ std::set<uint32_t> bucket_scan::skipped() const {
 }
 
 void bucket_scan::check_bucket_is_same() {
-  if (bucket_.id.empty() || bucket_.strong) // Sharding gives a strong bucket a new id.
+  if (bucket_.id.empty())
     return;
   auto status = nodes_.ask_status();
   auto is_same = [this](const nlohmann::json& b) {
-    return config::text_in(b, "name") == bucket_.name && (!b.contains("id") || config::text_in(b, "id") == bucket_.id);
+    auto was_sharded = bucket_.one_partition && config::text_in(b, "transactions") == "slot"; // That gives a new id.
+    return config::text_in(b, "name") == bucket_.name &&
+           (!b.contains("id") || config::text_in(b, "id") == bucket_.id || was_sharded);
   };
   if (!status)
     covered_.add_gap(nodes_.why());
