@@ -12,15 +12,23 @@ reply number_or_nil(std::optional<int64_t> x) { return x ? reply::integer(*x) : 
 uint64_t elapsed_ms(uint64_t then_ms, const keyspace& keys) { return keys.now_ms() - std::min(keys.now_ms(), then_ms); }
 
 /// Walks the pending entries, or counts those of each consumer, whichever is less work.
-std::map<std::string, uint64_t> pending_by_consumer(const consumer_group& group, uint64_t pending) {
+std::map<std::string, uint64_t> pending_by_consumer(const consumer_group& group, uint64_t pending, work_meter& meter) {
   constexpr uint64_t entries_per_count = 16;
   std::map<std::string, uint64_t> all;
+  work_bytes held{meter};
+  auto add = [&](const std::string& name, uint64_t owned) {
+    auto [at, is_new] = all.try_emplace(name, 0);
+    if (is_new)
+      held.add(name.size());
+    at->second += owned;
+    return true;
+  };
   if (pending < entries_per_count * group.consumer_count())
-    group.visit_pending(nullptr, {}, [&all](const pending_entry& x) { return ++all[x.consumer] > 0; });
+    group.visit_pending(nullptr, {}, [&add](const pending_entry& x) { return add(x.consumer, 1); });
   else
     for (const auto& x : group.consumers())
       if (auto owned = group.pending_count(&x.name); owned > 0)
-        all[x.name] = owned;
+        add(x.name, owned);
   return all;
 }
 
@@ -34,7 +42,7 @@ reply pending_summary(const consumer_group& group, work_meter& meter) {
     return false;
   });
   reply_items owners{meter};
-  for (const auto& [name, owned] : pending_by_consumer(group, count))
+  for (const auto& [name, owned] : pending_by_consumer(group, count, meter))
     owners.add(reply::array_of(reply::bulk(name), reply::bulk(std::to_string(owned))));
   return reply::array_of(reply::count(count), first.to_reply(), group.last_pending().to_reply(), owners.take());
 }
