@@ -2,7 +2,7 @@
 
 #include "apps/ctl/status_table.hpp"
 #include "base/text.hpp"
-#include "base/whole_number.hpp"
+#include "protocol/topology/db_rule.hpp"
 
 #include <fmt/format.h>
 
@@ -34,27 +34,12 @@ listed_user user_in(std::string_view line) {
   return words.size() < 2 ? listed_user{} : listed_user{std::string{words[1]}, {words.begin() + 2, words.end()}};
 }
 
-/// A word such as "bucket:3", "+select|3", or "+select|3)" at the end of a selector.
-struct db_rule {
-  std::string_view prefix, suffix;
-  uint16_t db = 0;
-};
-
-std::optional<db_rule> db_rule_in(std::string_view word) {
-  auto end = word.find_last_not_of(')') + 1;
-  for (std::string_view prefix : {"bucket:", "+select|"})
-    if (word.starts_with(prefix))
-      if (auto db = protocol::parse_whole<uint16_t>(word.substr(prefix.size(), end - prefix.size())))
-        return db_rule{prefix, word.substr(end), *db};
-  return std::nullopt;
-}
-
 /// @param taken the dbs of the cluster. @returns the changes in words.
 std::vector<std::string> renumber_rules(listed_user& user, const std::map<uint64_t, uint64_t>& dbs,
                                         const std::set<uint64_t>& taken) {
   std::vector<std::string> rules, changes;
   for (auto& rule : user.rules) {
-    auto named = db_rule_in(rule);
+    auto named = protocol::db_rule_in(rule);
     auto moved = named ? dbs.find(named->db) : dbs.end();
     if (moved != dbs.end() && moved->second != named->db) {
       rules.push_back(fmt::format("{}{}{}", named->prefix, moved->second, named->suffix));
@@ -116,7 +101,7 @@ std::set<uint64_t> dbs_in_rules(pipeline& nodes, const backup_point& point) {
   std::set<uint64_t> dbs;
   auto add = [&dbs](std::string_view line) {
     for (auto rule : split(line))
-      if (auto named = db_rule_in(rule))
+      if (auto named = protocol::db_rule_in(rule))
         dbs.insert(named->db);
   };
   std::for_each(point.users.begin(), point.users.end(), add);

@@ -207,8 +207,8 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
     c.reply.error(admitted.error().text);
   else if (admitted)
     start(c);
-  auto is_refused = !c.asked && std::string_view(buffer).substr(begins_at).starts_with('-');
-  if (auto weight = admitted && !is_refused && spec.takes_keys() ? client_.stats.sampler.weight_of_next(c.began_us) : 0;
+  auto failed = !c.asked && std::string_view(buffer).substr(begins_at).starts_with('-');
+  if (auto weight = admitted && !failed && spec.takes_keys() ? client_.stats.sampler.weight_of_next(c.began_us) : 0;
       weight > 0)
     count_key_use(c, weight);
   if (client_.tracking.on)
@@ -216,7 +216,6 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
   if (c.asked)
     return;
   auto reply = std::string_view(buffer).substr(begins_at);
-  auto failed = !reply.empty() && reply.front() == '-';
   if (failed)
     note_rejected(client_, &spec, admitted.has_value());
   count_answered(c, reply, is_timed ? env.steady_us() - c.began_us : 0,

@@ -2,6 +2,7 @@
 #include "base/text.hpp"
 #include "protocol/ring/ring_names.hpp"
 #include "protocol/ring/zone_copies.hpp"
+#include "protocol/topology/db_rule.hpp"
 #include "protocol/topology/topology_moves.hpp"
 #include "protocol/topology/zone_risks.hpp"
 
@@ -39,10 +40,9 @@ size_t crowded(const ring_table& table, uint32_t n, const std::vector<member>& m
 
 /// A rule that names a db by its number outlives the bucket that it was written for.
 std::string users_with_rule_for(const ring& x, uint16_t db) {
-  auto names_db = [number = std::to_string(db)](std::string_view word) {
-    word = word.substr(word.starts_with('(') ? 1 : 0);
-    word = word.substr(0, word.find(')'));
-    return word == "bucket:" + number || word == "+select|" + number;
+  auto names_db = [db](std::string_view word) {
+    auto rule = db_rule_in(word);
+    return rule && rule->db == db;
   };
   std::vector<std::string> names;
   for (const auto& [name, rules] : x.users)
