@@ -19,7 +19,7 @@ function bytes(count) {
   let unit = 0;
   for (; count >= 1000 && unit < units.length - 1; unit++)
     count /= 1000;
-  return `${number(count)} ${units[unit]}`;
+  return unit === 0 ? many(count, "byte") : `${number(count)} ${units[unit]}`;
 }
 
 function duration(ms) {
