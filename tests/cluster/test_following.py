@@ -280,7 +280,11 @@ class Dumps(FollowCase):
         self.catch_up(source, reader)
         self.crema(source, "ctl", "sync-point")
         for db, name in enumerate(KINDS):
-            self.assertTrue(contents(standby["n1"].port, db) == contents(source["n1"].port, db), name)
+            copy, original = contents(standby["n1"].port, db), contents(source["n1"].port, db)
+            for key in [x for x in copy if x.startswith(b"crema:partial:")]:  # The loader may have died inside a large collection.
+                self.assertGreater(standby["n1"].ask("TTL", key, db=db), 0)
+                del copy[key]
+            self.assertEqual([key for key in copy | original if copy.get(key) != original.get(key)], [], name)
 
     def test_a_redis_follows_bullmq(self):
         cluster = self.feeding("plain", "carts", "one")
