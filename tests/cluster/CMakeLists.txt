@@ -1,5 +1,5 @@
 # Tests with real processes (Python, standard library only): every test method is a ctest test of its own.
-# These tests mostly wait, so several share a core. A class with SERIAL = True runs beside no other test.
+# These tests mostly wait, so two share a core. A class with SERIAL = True runs beside no other test.
 if(TARGET crema)
   foreach(tool lose_objects count_remains)
     add_executable(${tool} ${tool}.cpp)
@@ -21,13 +21,17 @@ if(TARGET crema)
     list(GET line 3 long)
     math(EXPR at "${at} + 4")
     string(REGEX REPLACE "^test_" "" short ${name})
-    math(EXPR timeout "${slowness} * ${timeout}")
+    set(factor ${slowness})
+    if(NOT serial AND factor EQUAL 1) # Two tests share a core, so each may take twice as long.
+      set(factor 2)
+    endif()
+    math(EXPR timeout "${factor} * ${timeout}")
     string(REGEX REPLACE "[.]short$" "" method ${name})
     add_test(NAME cluster.${short} COMMAND ${run_cluster_test} ${method})
     # COST: tests with a long timeout start first, so that none of them runs alone at the end.
     set_tests_properties(cluster.${short} PROPERTIES
       LABELS cluster COST ${timeout} TIMEOUT ${timeout} RUN_SERIAL ${serial} SKIP_RETURN_CODE 77
-      ENVIRONMENT "CREMA_BINARY=$<TARGET_FILE:crema>;CREMA_SANITIZE=${CREMA_SANITIZE};CREMA_SLOWNESS=${slowness}")
+      ENVIRONMENT "CREMA_BINARY=$<TARGET_FILE:crema>;CREMA_SANITIZE=${CREMA_SANITIZE};CREMA_SLOWNESS=${factor}")
     if(NOT method STREQUAL name)
       set_property(TEST cluster.${short} APPEND PROPERTY ENVIRONMENT CREMA_SHORT=1)
     endif()

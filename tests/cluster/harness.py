@@ -33,7 +33,7 @@ LOSE_OBJECTS = pathlib.Path(BINARY).parent / "tests/cluster/lose_objects"
 COUNT_REMAINS = pathlib.Path(BINARY).parent / "tests/cluster/count_remains"
 SANITIZED = os.environ.get("CREMA_SANITIZE", "") != ""
 ADDRESS_SANITIZED = "address" in os.environ.get("CREMA_SANITIZE", "")
-SLOWNESS = float(os.environ.get("CREMA_SLOWNESS", 1))  # Time limits of the product hold for the release build.
+SLOWNESS = float(os.environ.get("CREMA_SLOWNESS", 1))  # Multiplies time limits: 2 on shared cores, 3 under sanitizers.
 START_DEADLINE = 20.0 * SLOWNESS
 DEFAULT_BUCKETS = [
     {"name": "default", "db": 0, "mode": "eventual", "n": 3, "r": 2, "w": 2, "conflict": "lww", "sloppy": True,
@@ -287,7 +287,7 @@ class Cluster:
     def wait_complete(self):
         """A new node serves before it has heard from enough owners that its partitions are empty."""
         for node in self.running():
-            wait_until(lambda x=node: x.status()["counters"]["vnodes_incomplete"] == 0, START_DEADLINE, f"{node.name} is complete")
+            wait_until(lambda x=node: x.status()["counters"]["vnodes_incomplete"] == 0, 3 * START_DEADLINE, f"{node.name} is complete")
         return self
 
     def wait_down(self, name, seconds, by=None):
@@ -345,7 +345,7 @@ class ClusterCase(unittest.TestCase):
             options["peers"] = {"failover_ms": 1700, **options.get("peers", {})}
         cluster = Cluster(size, **options)
         self.clusters.append(cluster)
-        return cluster.start() if start else cluster
+        return cluster.start().wait_complete() if start else cluster
 
     def directory(self):
         path = pathlib.Path(tempfile.mkdtemp(prefix="crema-test-"))

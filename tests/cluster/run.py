@@ -48,6 +48,7 @@ def list_tests():
 
 def main(names):
     sys.path.insert(0, str(HERE))
+    sys.pycache_prefix, sys.dont_write_bytecode = str(HERE.parents[1] / "build/pycache"), False  # Each test is a process of its own.
     result = unittest.TextTestRunner(verbosity=2).run(unittest.defaultTestLoader.loadTestsFromNames(names))
     for _, why in result.skipped:
         print(f"skipped: {why}")

@@ -4,7 +4,7 @@ import resource
 import select
 
 import resp
-from harness import SLOWNESS, wait_until
+from harness import SANITIZED, SLOWNESS, wait_until
 from test_collections import CollectionCase, wait_in_sync
 from test_strong_recovery import RECOVERS, answers
 
@@ -97,7 +97,7 @@ class Blocking(CollectionCase):
     def test_thousands_of_waiters_each_get_one_element(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         cluster = self.app()
-        nodes, count = list(cluster), int(3000 / SLOWNESS)  # All pops must end within the deadline of one request.
+        nodes, count = list(cluster), 1000 if SANITIZED else 3000  # All pops must end within the deadline of one request.
         clients = [self.enterContext(nodes[i % 3].client(RECOVERS)) for i in range(count)]
         waiting = select.poll()
         for client in clients:

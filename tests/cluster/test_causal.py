@@ -135,7 +135,7 @@ class Causal(ClusterCase):
     def test_who_has_seen_a_pipelined_write_never_misses_the_ones_before(self):
         network = Network(self, 3)
         cluster = self.cluster(3, network=network, storage={"shards": 2}, buckets=[
-            {"name": rule, "db": db, "mode": "causal", "conflict": rule} for db, rule in enumerate(("lww", "siblings"))]).wait_complete()
+            {"name": rule, "db": db, "mode": "causal", "conflict": rule} for db, rule in enumerate(("lww", "siblings"))])
         keys = [f"{{one lane}}{i}" for i in range(4)] + [f"any{i}" for i in range(4)]
         network.cut(2)
         cluster.wait_down("n3", 10 * SLOWNESS)

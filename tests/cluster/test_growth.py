@@ -64,7 +64,7 @@ class Growth(ClusterCase):
             self.check_scan_ends(client, partial(http_page, cluster["n1"]))
 
     def test_owners_drop_old_deadlines_while_a_member_is_away(self):
-        cluster = self.cluster(3, buckets=LEADERLESS).wait_complete()
+        cluster = self.cluster(3, buckets=LEADERLESS)
         cluster["n3"].kill()
         keys, rounds, slack = 20, 30, 300
 

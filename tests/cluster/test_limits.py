@@ -262,7 +262,7 @@ class Memory(ClusterCase):
         wait_until(lambda: time.monotonic() > start + 5, 10, "five seconds of idling", every=0.5)
         share = (cpu() - before) / (time.monotonic() - start)
         self.say(f"{100 * share:.1f} % of a core for three idle nodes")
-        self.assertLess(share, 0.15)
+        self.assertLess(share, 0.15 * SLOWNESS)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ class Partitions(ClusterCase):
 
     def hosts(self, count):
         network = Network(self, count)
-        return self.cluster(count, network=network).wait_complete(), network
+        return self.cluster(count, network=network), network
 
     def wait_apart(self, cluster, *sides):
         for side in sides:

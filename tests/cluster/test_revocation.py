@@ -6,7 +6,7 @@ import json
 import threading
 
 import resp
-from harness import SLOWNESS, ClusterCase, newer_server, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, newer_server, wait_until
 from resp import Error
 from test_http import ask
 from test_users import basic
@@ -282,7 +282,7 @@ class Revocation(ClusterCase):
             before = n1.rss_mb()
             replace(range(10, 60))
         # One table takes about 3 MB. Sanitizers keep freed memory.
-        if SLOWNESS == 1:
+        if not SANITIZED:
             wait_until(lambda: n1.rss_mb() - before < 100, 3 * SOON, "the memory is level")
 
 
