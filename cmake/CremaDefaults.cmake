@@ -3,11 +3,15 @@
 # ccache is used where it is installed, unless -DCREMA_CCACHE=OFF is given.
 find_program(CREMA_CCACHE ccache)
 if(CREMA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  string(REPLACE GNU gcc compiler_type ${CMAKE_CXX_COMPILER_ID})
+  string(TOLOWER ${compiler_type} compiler_type)
   # pch_defines, time_macros: without them ccache refuses every file that uses a precompiled header.
   # CCACHE_DEPEND: a cache miss does not cost an extra run of the preprocessor.
   # CCACHE_BASEDIR, and relative paths in unity files: all checkouts share the cache.
+  # CCACHE_COMPILERTYPE: ccache does not recognise "c++" as GCC, and would tie precompiled headers to the times of files.
   set(CMAKE_UNITY_BUILD_RELOCATABLE ON)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
+    CCACHE_COMPILERTYPE=${compiler_type}
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CREMA_CCACHE})
 endif()
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
