@@ -67,6 +67,11 @@ class Usage(CommandLine):
         self.assertIn('crema: "delete" is unknown', self.said("ctl", "bucket", "delete", "x", code=2))
         self.assertIn('"soon" is not a value that --wait takes', self.said("ctl", "ok-to-stop", "--wait", "soon", code=2))
 
+    def test_an_empty_choice_does_not_widen_what_is_overwritten(self):
+        for line in ["restore saved --exact --yes --bucket", "restore saved --overwrite --bucket shop --into", "load keys.jsonl --bucket",
+                     "import dump.rdb --flush --db", "import dump.rdb --bucket", "detach --config copy.json --node"]:
+            self.assertIn(f"{line.split()[-1]} is empty", self.said(*line.split(), "", code=2), line)
+
     def test_help_is_a_command_too(self):
         for words in [(), ("ctl",), ("ctl", "plan"), ("put",), ("status",)]:
             self.assertEqual(self.said("help", *words), self.said(*words, "--help"))
