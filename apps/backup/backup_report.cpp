@@ -187,8 +187,9 @@ int report_backups(const backup_options& options) {
       continue;
     for (const auto& what : damages)
       errors.add(fmt::format("backup {}: {}", x.number, what));
-    if (damages.empty() && tells)
-      std::cout << fmt::format("backup {} {}\n", x.number, harmless(soundness_of(x)));
+    if (tells)
+      std::cout << fmt::format("backup {} {}\n", x.number,
+                               damages.empty() ? harmless(soundness_of(x)) : "has failed the check");
   }
   if (options.check && !options.json && !options.quiet && !found.empty())
     tell_newest(*backups.find(found.rbegin()->first));

@@ -149,8 +149,11 @@ std::vector<std::string> restore_users(pipeline& nodes, const backup_point& poin
     notes.emplace_back(closing->needs_no_login()
                            ? "clients that do not log in now have the rights that they had in the backup"
                            : "clients now have to log in, as in the cluster that was backed up");
+  constexpr size_t named_max = 20;
   if (made > 0)
-    notes.push_back("users restored: " + std::to_string(made));
+    notes.push_back(
+        "users restored: " + std::to_string(made) +
+        (made == missing.size() && made <= named_max ? " (" + joined(missing, ", ", &listed_user::name) + ")" : ""));
   if (!kept.empty())
     notes.push_back("users that are not as in the backup, and stay as they are here: " + joined(kept) +
                     " ('crema ctl password' sets a password)");

@@ -204,7 +204,7 @@ class Refused(BackupCase):
         _, told = self.crema(cluster, "restore", directory, code=1)
         self.assertIn("0002/default-1.values.zst is damaged", told)
         self.assertIn("allowed: --at 1, ", told)
-        self.crema(cluster, "backup", directory, "--check", code=1)
+        self.assertIn(b"backup 1 is whole\nbackup 2 has failed the check\n", self.crema(cluster, "backup", directory, "--check", code=1)[0])
         changed.write_bytes(bytes_before)
         (directory / "0001" / "default-1.keys.zst").unlink()
         _, told = self.crema(cluster, "restore", directory, code=1)

@@ -25,6 +25,7 @@ class Users(BackupCase):
         self.assertEqual({x["name"]: x["db"] for x in target["n1"].status()["buckets"]}["stats"], 6)
         self.assertRegex(target["n1"].ask("ACL", "LIST")[-1], rb"resetbuckets bucket:6 bucket:9 \+@all \(.*resetbuckets bucket:4 -@all")
         self.assertRegex(said, "user reports gets db 6 instead of 1.*loses db 5")
+        self.assertIn("users restored: 1 (reports)", said)
 
     def test_rules_for_select_follow_their_bucket_too(self):
         source = self.cluster(1, buckets=buckets("default", "stats"), partitions=8)
