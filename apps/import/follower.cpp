@@ -37,7 +37,7 @@ result<void> follower::load(uint64_t selected_db) {
 void follower::begin_stream() {
   generation_ = seen_.generation;
   applied_ = seen_.start;
-  discarded_ = polled_offset_ = 0;
+  discarded_ = polled_offset_ = awaited_offset_ = 0;
   is_polled_ = false;
   in_.emplace(seen_.stream);
   auto& player = player_.emplace(writer_, expiry_);
@@ -45,7 +45,7 @@ void follower::begin_stream() {
   link_.acknowledge(generation_, applied_);
 }
 
-result<bool> follower::apply() {
+result<bool> follower::apply(const std::function<void()>& on_write) {
   constexpr std::chrono::milliseconds round_max{250};
   constexpr uint64_t discard_bytes = uint64_t{64} << 20;
   if (seen_.generation != generation_)
@@ -55,7 +55,11 @@ result<bool> follower::apply() {
   writer_.use_stream(index_);
   writer_.stream().replication_id = seen_.replication_id;
   in_->extend_to(seen_.received - seen_.start);
-  auto offset = applied_;
+  auto offset = applied_, told = last_write();
+  auto tell_of_write = [&] {
+    if (std::exchange(told, last_write()) != last_write())
+      on_write();
+  };
   auto end = std::chrono::steady_clock::now() + round_max;
   while (offset < seen_.received && (player_->is_in_multi() || std::chrono::steady_clock::now() < end)) {
     auto received_ms = link_.arrival_ms(offset);
@@ -64,8 +68,10 @@ result<bool> follower::apply() {
       return fail("the stored writes of the source end within a command");
     offset = seen_.start + in_->offset();
     CREMA_CHECK(player_->apply(std::move(*command), offset, received_ms));
+    tell_of_write();
   }
   CREMA_CHECK(player_->flush());
+  tell_of_write(); // A deletion counts only now, if its key had not expired.
   link_.acknowledge(generation_, applied_ = offset);
   if (in_->offset() > discarded_ + discard_bytes && seen_.stream.discard_before(in_->offset()))
     discarded_ = in_->offset();
@@ -74,7 +80,10 @@ result<bool> follower::apply() {
 
 uint64_t follower::lag_ms() const {
   auto now_ms = ms_since_1970();
-  return applied_ < seen_.received ? now_ms - std::min(now_ms, link_.arrival_ms(applied_)) : 0;
+  auto since_ms = applied_ < seen_.received    ? link_.arrival_ms(applied_)
+                  : applied_ < awaited_offset_ ? awaited_since_ms_
+                                               : now_ms;
+  return now_ms - std::min(now_ms, since_ms);
 }
 
 /// The link reports why a master cannot be reached.
@@ -90,6 +99,10 @@ result<std::vector<master>> follower::poll() {
   }
   auto offset = protocol::parse_whole<uint64_t>(info_field(info->text, "master_repl_offset"));
   polled_offset_ = offset.value_or(seen_.received);
+  if (seen_.received >= awaited_offset_) {
+    awaited_offset_ = polled_offset_;
+    awaited_since_ms_ = ms_since_1970();
+  }
   is_polled_ = (offset || is_forbidden(*info)) && info_field(info->text, "master_link_status") != "down";
   if (server_.masters()[index_].slots.empty())
     return std::vector<master>{};

@@ -4,6 +4,8 @@
 #include "apps/import/replayer.hpp"
 #include "apps/import/replica_link.hpp"
 
+#include <functional>
+
 namespace crema::cli::importer {
 
 class follower {
@@ -19,7 +21,8 @@ public:
   /// @pre The keys of this master have been deleted. @param selected_db see survey::stream_dbs().
   result<void> load(uint64_t selected_db);
   /// Applies received commands for a short time. @returns false if there were none.
-  result<bool> apply();
+  /// @param on_write is called at each write, before this function waits for the cluster.
+  result<bool> apply(const std::function<void()>& on_write);
 
   /// Asks the master for its offset. @returns the masters that it knows, if the source is a cluster and answers.
   result<std::vector<master>> poll();
@@ -30,6 +33,7 @@ public:
   uint64_t polled_offset() const { return polled_offset_; }
   uint64_t applied() const { return applied_; }
   uint64_t lag_bytes() const { return std::max({polled_offset_, seen_.received, applied_}) - applied_; }
+  /// For how long this program has known of the oldest command that is not applied.
   uint64_t lag_ms() const;
   uint64_t writes() const { return player_ ? player_->writes() : 0; }
   uint64_t last_write() const { return player_ ? player_->last_write() : 0; }
@@ -45,6 +49,7 @@ private:
   replica_link link_;
   replica_link::status seen_;
   uint64_t generation_ = 0, applied_ = 0, polled_offset_ = 0, discarded_ = 0;
+  uint64_t awaited_offset_ = 0, awaited_since_ms_ = 0; // Of a poll. They stay until that offset has been received.
   bool is_polled_ = false;
   std::optional<replayer> player_;
   std::optional<file_source> in_;

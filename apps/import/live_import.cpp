@@ -69,13 +69,20 @@ private:
       CREMA_CHECK(load_snapshots());
     auto is_busy = false;
     for (auto& x : followers_) {
-      auto before = x.last_write();
-      CREMA_TRY(auto has_applied, x.apply());
+      CREMA_TRY(auto has_applied, x.apply([this] { on_write(); }));
       is_busy = is_busy || has_applied;
-      if (x.last_write() != before)
-        written_at_ = clock::now();
     }
     return is_busy;
+  }
+
+  void on_write() {
+    written_at_ = clock::now();
+    withdraw_safety("clients write to the source again");
+  }
+
+  void withdraw_safety(const std::string& why) {
+    if (std::exchange(is_safe_, false) && !is_stopping_)
+      announce("do not switch: " + why);
   }
 
   /// A server that has restarted without its data must not take the only copy with it.
@@ -176,12 +183,13 @@ private:
     }
     if (has_caught_up && !std::exchange(is_in_sync_, true))
       announce("in sync: following the writes of the source. To switch, stop the clients that write to it");
-    if (is_safe_ && !is_quiet)
-      announce(is_reachable ? "do not switch: clients write to the source again"
-                            : "do not switch: the source is out of reach");
-    if (!is_safe_ && is_quiet && has_caught_up)
+    if (!is_quiet)
+      withdraw_safety(is_reachable ? "the source is copied again" : "the source is out of reach");
+    // A short lag proves no write, because the pings of the source count in its offset.
+    if (!all([](const follower& x) { return std::chrono::milliseconds{x.lag_ms()} < quiet_min; }))
+      withdraw_safety("what the source has sent does not arrive");
+    if (is_quiet && has_caught_up && !std::exchange(is_safe_, true))
       announce("safe to switch: crema has every write, and the source has had none for 2 s. Press Ctrl-C to finish");
-    is_safe_ = is_quiet && (is_safe_ || has_caught_up);
     return false;
   }
 

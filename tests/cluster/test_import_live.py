@@ -1,6 +1,10 @@
 """`crema import` of a running redis-server."""
 
+import contextlib
+import re
+import socket
 import subprocess
+import threading
 
 import ports
 import resp
@@ -8,8 +12,52 @@ from harness import wait_until
 from imports import LIBRARY, PATIENCE, ImportCase, Importer, Redis, Writers, content, every_type
 
 
+def stallable(case, port):
+    """A proxy for a source. -> its URL, and an event. While that is cleared, a replica receives nothing."""
+    listener, flows = case.enterContext(socket.create_server(("127.0.0.1", 0))), threading.Event()
+    flows.set()
+    case.addCleanup(flows.set)
+
+    def carry(source, sink, replicas):
+        with contextlib.suppress(OSError), source, sink:
+            while data := source.recv(65536):
+                if b"PSYNC" in data:
+                    replicas.add(sink)
+                if source in replicas:
+                    flows.wait()
+                sink.sendall(data)
+
+    def accept():
+        replicas = set()
+        with contextlib.suppress(OSError):
+            while True:
+                ends = listener.accept()[0], socket.create_connection(("127.0.0.1", port))
+                for pair in ends, ends[::-1]:
+                    threading.Thread(target=carry, args=(*pair, replicas), daemon=True).start()
+    threading.Thread(target=accept, daemon=True).start()
+    return f"redis://127.0.0.1:{listener.getsockname()[1]}", flows
+
+
 class Replication(ImportCase):
     TIMEOUT = 240
+
+    def test_safe_to_switch_is_withdrawn_while_writes_are_held_up(self):
+        source, node = Redis(self, "--repl-ping-replica-period", "3600", "--repl-timeout", "7200"), self.target()
+        url, flows = stallable(self, source.port)
+        source.ask("SET", "k", 1)
+        importer = Importer(self, node, url).wait_for("safe to switch")
+        flows.clear()
+        source.ask("SET", "k", 2)
+        importer.wait_for("do not switch: what the source has sent does not arrive")
+        wait_until(lambda: re.search(r"lag: \d+ bytes, [1-9]", importer.output()), PATIENCE, "the lag counts the seconds")
+        flows.set()
+        importer.wait_for("safe to switch")
+        node.pause()
+        source.ask("SET", "k", 3)
+        importer.wait_for("do not switch: clients write to the source again")
+        node.resume()
+        self.assertIn("finished", importer.wait_for("safe to switch").interrupt())
+        self.assertEqual(node.ask("GET", "k"), b"3")
 
     def test_nothing_is_applied_twice_whatever_breaks(self):
         source, node = Redis(self, "--repl-backlog-size", "64mb"), self.target(size=3)
