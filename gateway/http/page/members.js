@@ -47,7 +47,7 @@ function stateOf(m) {
 function showMembers(members) {
   const known = x => x > 0 ? bytes(x) : "–", hasZones = zonesIn(members).length > 1;
   const row = m => {
-    const now = (m.state === "up" || m.slow) && presentSample(m.name), page = samplesBy.get(m.name)?.page;
+    const now = m.state === "up" && presentSample(m.name), page = samplesBy.get(m.name)?.page;
     const of = id => now ? graphOf(id).text(graphOf(id).value(now)) : "–";
     const isReachable = page && m.name !== last.status.node && (isLocal(location.hostname) || !isLocal(page));
     return [{text: m.name, colour: m.colour, link: isReachable ? `${location.protocol}//${page}/` : ""}, stateOf(m),
