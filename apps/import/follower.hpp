@@ -49,7 +49,9 @@ private:
   replica_link link_;
   replica_link::status seen_;
   uint64_t generation_ = 0, applied_ = 0, polled_offset_ = 0, discarded_ = 0;
-  uint64_t awaited_offset_ = 0, awaited_since_ms_ = 0; // Of a poll. They stay until that offset has been received.
+  /// A replication offset that the master has reported, and the time of that report. Later polls replace them only
+  /// after the link has delivered this offset, so they measure how long the link has been stalled.
+  uint64_t awaited_offset_ = 0, awaited_since_ms_ = 0;
   bool is_polled_ = false;
   std::optional<replayer> player_;
   std::optional<file_source> in_;

@@ -62,7 +62,8 @@ void bucket_scan::check_bucket_is_same() {
     return;
   auto status = nodes_.ask_status();
   auto is_same = [this](const nlohmann::json& b) {
-    auto was_sharded = bucket_.one_partition && config::text_in(b, "transactions") == "slot"; // That gives a new id.
+    // Sharding gives a bucket a new id, although it keeps its keys.
+    auto was_sharded = bucket_.one_partition && config::text_in(b, "transactions") == "slot";
     return config::text_in(b, "name") == bucket_.name &&
            (!b.contains("id") || config::text_in(b, "id") == bucket_.id || was_sharded);
   };
