@@ -104,7 +104,7 @@ bool lease_keeper::on_time() {
   if (!std::exchange(disk_hangs_, hangs) && hangs)
     env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
   auto disk = env_->shared->leases.sync_times_of(env_->self);
-  if (auto limps = disk.held.count() > 0; std::exchange(disk_limps_, limps) != limps)
+  if (auto limps = disk.is_limping(); std::exchange(disk_limps_, limps) != limps)
     limps
         ? env_->log->warn("the disk takes {} ms for a sync: strong buckets go on without this node where other owners "
                           "are much quicker",

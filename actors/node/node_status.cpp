@@ -53,9 +53,12 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
     auto cure = with_rejections(st, protocol::cure_of_bucket(*st.ring, b, st.facts));
+    std::string slow_disk; // The member whose disk is the only obstacle.
     for (const auto& [node, count] : found.lagging)
-      if (auto obstacle = obstacle_of(st, node); is_up(node) && !obstacle.empty() && !cure.contains(obstacle))
-        cure += (cure.empty() ? "" : "; ") + obstacle;
+      if (auto x = obstacle_of(st, node); is_up(node) && !x.cure.empty() && !cure.contains(x.cure)) {
+        slow_disk = cure.empty() && x.is_slow_disk ? st.env->name_of(node) : "";
+        cure += (cure.empty() ? "" : "; ") + x.cure;
+      }
     if (cure.empty() && !st.env->time_is_confirmed())
       cure = "most members' clocks to agree, before keys with an expiry are served: set the clocks (NTP), or start the "
              "members that are down";
@@ -65,9 +68,8 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
                     {"not_in_sync", lagging},
                     {"read_only", protocol::ranges(found.read_only)},
                     {"waits_for", cure}});
-    for (const auto& [node, count] : found.lagging)
-      if (has_slow_disk(st, node) && cure == obstacle_of(st, node))
-        list.back()["slow_disk"] = st.env->name_of(node);
+    if (!slow_disk.empty())
+      list.back()["slow_disk"] = slow_disk;
     if (!found.without_quorum.empty() && protocol::serves_all_after_failover(*st.ring, b, able))
       list.back()["fails_over"] = true;
   }
@@ -363,6 +365,8 @@ struct gathering {
       auto copies = protocol::count_copies(*ring, b, facts, incomplete);
       auto& entry = status["buckets"][index++];
       entry.update({{"id", b.id}, {"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
+      if (b.predecessor)
+        entry["former_id"] = *b.predecessor;
       if (auto zones = protocol::zones_without_quorum(*ring, b, facts, incomplete); !zones.empty())
         entry["zones_without_quorum"] = zones;
       for (const auto& m : ring->members)

@@ -8,22 +8,18 @@
 
 namespace crema {
 
-bool has_slow_disk(const node_state& st, node_id node) {
-  return st.env->shared->leases.sync_times_of(node).held.count() > 0;
-}
-
-std::string obstacle_of(const node_state& st, node_id owner) {
-  if (has_slow_disk(st, owner))
-    return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
-                       st.env->name_of(owner),
-                       st.env->shared->leases.sync_times_of(owner).held / std::chrono::milliseconds{1});
+obstacle obstacle_of(const node_state& st, node_id owner) {
+  if (auto disk = st.env->shared->leases.sync_times_of(owner); disk.is_limping())
+    return {fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
+                        st.env->name_of(owner), disk.held / std::chrono::milliseconds{1}),
+            true};
   if (owner != st.env->self && st.env->shared->leases.pace_of(owner).peer != protocol::peer_pace::quick)
-    return st.env->name_of(owner) + " to be quick again";
+    return {st.env->name_of(owner) + " to be quick again"};
   std::string links;
   for (const auto& [node, peer] : st.peers)
     if (peer.via && (owner == node || owner == st.env->self))
       links += (links.empty() ? "" : ", ") + st.env->name_of(node);
-  return links.empty() ? "" : fmt::format("the link between {} and {} to be repaired", st.env->name, links);
+  return {links.empty() ? "" : fmt::format("the link between {} and {} to be repaired", st.env->name, links)};
 }
 
 std::function<bool(node_id)> who_takes_requests(const node_state& st) {
@@ -55,17 +51,23 @@ std::string cure_of_stall(const node_state& st, protocol::monotonic now) {
     return cure;
   auto is_up = who_takes_requests(st);
   const auto& leases = st.env->shared->leases;
-  protocol::hindered_members hindered{{}, st.facts.exhausted, {}, st.facts.damaged};
-  for (const auto& m : ring.members)
+  protocol::hindered_members hindered{{}, st.facts.exhausted, {}, st.facts.damaged, {}, st.env->self};
+  protocol::topology_state state{st.env->shared->condition.get().progress, {}};
+  for (const auto& m : ring.members) {
+    if (leases.sync_times_of(m.id).is_limping())
+      state.limping.insert(m.id);
     if (!is_up(m.id) || !st.facts.fault_of(m.id).empty())
       hindered.absent.insert(m.id);
-    else if (has_slow_disk(st, m.id) ||
+    else if (state.limping.contains(m.id) ||
              (m.id != st.env->self && leases.pace_of(m.id).peer >= protocol::peer_pace::slow))
       hindered.slow.insert(m.id);
-  if (hindered.absent.empty() && hindered.without_room.empty() && hindered.slow.empty() && hindered.damaged.empty())
+    else if (m.id != st.env->self && st.peers.at(m.id).via)
+      hindered.unlinked.insert(m.id);
+  }
+  if (hindered.is_empty())
     return {};
   std::vector<std::string> down, cures;
-  for (auto node : protocol::members_stalling_jobs(ring, {st.env->shared->condition.get().progress, {}}, hindered)) {
+  for (auto node : protocol::members_stalling_jobs(ring, state, hindered)) {
     const auto& name = ring.find(node)->name;
     if (hindered.damaged.contains(node))
       cures.push_back(protocol::cure_of_damage({name}));
@@ -77,7 +79,7 @@ std::string cure_of_stall(const node_state& st, protocol::monotonic now) {
       cures.push_back(fmt::format("{} to recover or to be replaced ({})", name, fault));
     else
       cures.push_back(hindered.without_room.contains(node) ? "free space on the disk of " + name
-                                                           : obstacle_of(st, node));
+                                                           : obstacle_of(st, node).cure);
   }
   if (!down.empty())
     cures.insert(cures.begin(), protocol::start_or_remove(ring, down));

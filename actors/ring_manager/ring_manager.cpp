@@ -135,6 +135,7 @@ void settle(ring_manager_self self) {
 void note_hindered_members(ring_manager_state& st) {
   st.state.may_be_vacated.clear();
   st.state.full.clear();
+  st.state.limping.clear();
   if (!st.ring().joint())
     return;
   auto vacates = protocol::vacate_after(st.ring(), st.env->config.vacate_after).count() > 0;
@@ -143,6 +144,8 @@ void note_hindered_members(ring_manager_state& st) {
       st.state.may_be_vacated.insert(m.id);
     if (st.env->shared->disks.is_full(m.id))
       st.state.full.insert(m.id);
+    if (st.env->shared->leases.sync_times_of(m.id).is_limping())
+      st.state.limping.insert(m.id);
   }
 }
 

@@ -17,6 +17,8 @@ struct sync_times {
 
   duration recent{}; ///< What a sync has taken throughout the last seconds. 0: not known.
   duration held{};   ///< What it took when the disk last limped, until it has been quick for long enough. Else 0.
+
+  bool is_limping() const { return held.count() > 0; }
 };
 
 class disk_pace {

@@ -23,7 +23,7 @@ public:
       return change_wait{"paused", {}};
     if (now_.joint()) {
       await_copies();
-      await_roles(without_full_owners(next_owners_out_of_sync(now_)), "partitions of strong buckets to be copied to ");
+      await_roles(without_left_out(next_owners_out_of_sync(now_)), "partitions of strong buckets to be copied to ");
       await_absent_owners();
     } else if (is_settling(now_)) {
       await_former_owners();
@@ -103,21 +103,31 @@ private:
       wait("to be copied to " + names_of(waiting));
   }
 
-  /// Primaries leave such owners out. A vacating waits for them, because it gives up its moves to full disks.
-  owners_by_vnode without_full_owners(owners_by_vnode lagging) const {
+  /// Primaries leave out owners whose disks are full, and present owners whose disks limp. A vacating waits for full
+  /// ones, because it gives up its moves to them.
+  owners_by_vnode without_left_out(owners_by_vnode lagging) const {
     auto full = state_.full;
     full.insert(hindered_.without_room.begin(), hindered_.without_room.end());
-    if (full.empty() || has_open_moves(now_))
+    if (full.empty() && state_.limping.empty())
       return lagging;
-    auto is_full = [&full](node_id x) { return full.contains(x); };
-    for (auto x = lagging.begin(); x != lagging.end();) {
-      auto roles = now_.roles.find(x->first);
-      if (roles != now_.roles.end() && !roles->second.unsure() &&
-          !strong::move_needs_full_owners(owners_to_be(now_, x->first), min_in_sync(now_, x->first), is_full))
-        for (auto node : full)
-          x->second.erase(node);
-      x = x->second.empty() ? lagging.erase(x) : std::next(x);
+    auto skips_full = !has_open_moves(now_);
+    for (auto& [vnode, nodes] : lagging) {
+      const auto* roles = find_value(now_.roles, vnode);
+      if (roles == nullptr || roles->unsure())
+        continue;
+      auto skip = [&](const auto& is_left_out) {
+        if (!strong::move_needs_all_owners(owners_to_be(now_, vnode), min_in_sync(now_, vnode), is_left_out))
+          std::erase_if(nodes, is_left_out);
+      };
+      auto is_full = [&](node_id x) { return skips_full && full.contains(x); };
+      skip(is_full);
+      if (const auto& b = *now_.find_bucket(vnode.bucket); b.durability == durability::fsync)
+        skip([&](node_id x) {
+          return is_full(x) ||
+                 (state_.limping.contains(x) && !roles->in_sync.contains(x) && now_.owns(x, vnode.partition, b));
+        });
     }
+    std::erase_if(lagging, [&](const auto& x) { return x.second.empty(); });
     return lagging;
   }
 
@@ -133,6 +143,10 @@ private:
       auto roles = now_.roles.find(vnode);
       if (roles == now_.roles.end())
         continue;
+      for (auto node : nodes) // A log is not relayed.
+        if (auto ends = {node, roles->second.primary}; contains(ends, hindered_.observer))
+          for (auto end : ends)
+            need(end, hindered_.unlinked);
       const auto& in_sync = roles->second.in_sync;
       if (roles->second.unsure())
         need_all(now_.holders_of(vnode.partition, *now_.find_bucket(vnode.bucket)));

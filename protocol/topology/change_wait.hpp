@@ -15,6 +15,12 @@ struct hindered_members {
   std::set<node_id> without_room; ///< They take no copies.
   std::set<node_id> slow;         ///< They cannot get in sync with a strong partition.
   std::set<node_id> damaged{};    ///< They have lost keys, so they may be unable to give a copy.
+  std::set<node_id> unlinked{};   ///< `observer` reaches them only through another member.
+  node_id observer{};
+
+  bool is_empty() const {
+    return absent.empty() && without_room.empty() && slow.empty() && damaged.empty() && unlinked.empty();
+  }
 };
 
 struct change_wait {

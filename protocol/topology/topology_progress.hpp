@@ -31,7 +31,8 @@ struct topology_state {
   /// The members that are absent or have no link to this node, if they would be vacated in the end. Empty while
   /// vacating is off.
   std::set<node_id> may_be_vacated{};
-  std::set<node_id> full{}; ///< The members whose disks are full or exhausted.
+  std::set<node_id> full{};    ///< The members whose disks are full or exhausted.
+  std::set<node_id> limping{}; ///< The members whose disks are so slow that primaries may leave them out.
 };
 
 /// May somebody still read `partition` from those who owned it before the present epoch (rule R4)?

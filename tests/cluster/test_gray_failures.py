@@ -1,5 +1,6 @@
 """Nodes that are up and yet of little use: one broken link, one slow disk."""
 
+import json
 import pathlib
 import subprocess
 import unittest
@@ -66,8 +67,8 @@ class BrokenLink(ClusterCase):
 
 @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
 class SlowOwner(ClusterCase):
-    def start(self):
-        cluster = self.cluster(start=False, buckets=[APP])
+    def start(self, *more_buckets):
+        cluster = self.cluster(start=False, buckets=[APP, *more_buckets])
         library = cluster.directory / "hold_sync.so"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
         for node in cluster:
@@ -91,6 +92,7 @@ class SlowOwner(ClusterCase):
         self.write_until(node, lambda: slow.name in lagging(node), "the slow node is left out")
         self.assertIsNot(primary_of(cluster, node), slow)
         self.assertIn(f"the disk of {slow.name}", node.status()["strong"][0]["waits_for"])
+        self.assertEqual(node.status()["strong"][0]["slow_disk"], slow.name)
         other.kill()
         wait_until(lambda: other.name in lagging(node), SETTLES, "the dead node is left out")
         wait_until(lambda: node.ask("SET", "other", 1) == "OK", SETTLES, "writes go on with the slow node")
@@ -108,3 +110,22 @@ class SlowOwner(ClusterCase):
         self.assertEqual(node.status()["epoch"], epoch, "the roles do not flap")
         switch.unlink()
         self.write_until(node, lambda: not lagging(node), "the node is in sync again")
+
+    def test_a_change_of_members_does_not_take_a_slow_disk_back(self):
+        cluster = self.start({"name": "shop", "db": 1, "mode": "strong"})
+        node = primary_of(cluster, cluster["n1"])
+        slow = next(x for x in cluster if x is not node)
+        (cluster.directory / f"slow-{slow.name}").touch()
+
+        def left_out_everywhere():
+            return all(f"{slow.name}: " in x["not_in_sync"] for x in node.status()["strong"])
+        self.write_until(node, left_out_everywhere, "the slow node is left out")
+        cluster.newcomer("n4", node).start()
+        self.write_until(node, lambda: node.ctl("plan", "join", "n4").returncode == node.ctl("commit").returncode == 0, "n4 is let in")
+
+        def has_ended():
+            status = node.status()
+            self.assertIn(f"{slow.name}: ", status["strong"][1]["not_in_sync"])
+            return json.loads(node.ask("KV.TOPOLOGY", "SHOW"))["job"] is None
+        self.write_until(node, has_ended, "the change ends")
+        self.assertEqual(int(cluster["n4"].ask("GET", "k")), self.count)

@@ -23,9 +23,12 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
   return holders;
 }
 
-/// Only writes that wait for a sync are slowed down. A change of members ends only when all owners are in sync.
-bool drops_limping_disks(const protocol::ring& ring, vnode_id id) {
-  return ring.find_bucket(id.bucket)->durability == durability::fsync && !ring.joint();
+std::set<node_id> new_owners_of(const protocol::ring& ring, vnode_id id) {
+  std::set<node_id> added;
+  for (auto node : ring.joint() ? protocol::owners_to_be(ring, id) : std::vector<node_id>{})
+    if (!ring.owns(node, id.partition, *ring.find_bucket(id.bucket)))
+      added.insert(node);
+  return added;
 }
 
 } // namespace
@@ -171,9 +174,10 @@ void strong_rules::on_ring() {
                             owners.front(),
                             is_new && roles.in_sync.size() == 1,
                             protocol::min_in_sync(ring, id),
-                            drops_limping_disks(ring, id),
+                            bucket.durability == durability::fsync, // Other writes wait for no sync.
                             bucket.stage,
-                            sharding_.order_for(id.bucket)},
+                            sharding_.order_for(id.bucket),
+                            new_owners_of(ring, id)},
                            now);
       x.report_size(env);
       x.partition->on_time(now, sender(x)); // A new primary asks the others where they are.

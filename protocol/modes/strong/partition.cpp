@@ -398,7 +398,7 @@ std::optional<partition_roles> partition::proposed_roles(bool leaves, std::optio
       chosen && (*chosen == parts_.self || leader.is_for(*chosen)) ? *chosen : place.preferred);
   auto must_go = leaves || parts_.is_damaged; // A move for speed alone waits for backups and sharding.
   return leader.proposed_roles(must_go || (!primary_->has_snapshots() && !copy_source_) ? best : parts_.self, must_go,
-                               now, place.drops_limping_disks ? place.min_in_sync : SIZE_MAX);
+                               now, place.drops_limping_disks ? place.min_in_sync : SIZE_MAX, place.new_owners);
 }
 
 } // namespace crema::protocol::strong

@@ -37,6 +37,7 @@ struct partition_place {
   bool drops_limping_disks = false; ///< See limping_owners.hpp.
   bucket_stage stage = bucket_stage::serving;
   std::optional<sharding_order> sharding{};
+  std::set<node_id> new_owners{}; ///< The owners that a joint change adds. It ends only when they are in sync.
 };
 
 /// The time that expiries are measured by.

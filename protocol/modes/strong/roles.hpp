@@ -40,11 +40,11 @@ struct owner_facts {
   std::function<bool(node_id)> dispensable{}; ///< An owner for which former owners need not wait. May be empty.
 };
 
-/// A move of a partition goes on without the `owners` whose disks are full, and its writes do too. That is impossible
-/// if fewer than `keep` owners have room, and such a move may be what frees the disks.
-template <class Owners, class IsFull>
-bool move_needs_full_owners(const Owners& owners, size_t keep, IsFull is_full) {
-  return owners.size() < keep + static_cast<size_t>(count_if(owners, is_full));
+/// A move of a partition goes on without the `owners` whose disks are full or limping, and its writes do too. That is
+/// impossible if fewer than `keep` owners are left, and such a move may be what frees or replaces the disks.
+template <class Owners, class IsLeftOut>
+bool move_needs_all_owners(const Owners& owners, size_t keep, IsLeftOut is_left_out) {
+  return owners.size() < keep + static_cast<size_t>(count_if(owners, is_left_out));
 }
 
 /// What the primary proposes next: it drops silent owners, takes in those that have come back, and hands over to new

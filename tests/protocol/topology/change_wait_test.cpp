@@ -80,6 +80,29 @@ TEST_F(ChangeWait, AStrongPartitionMovesWithoutFullOwnersIfEnoughOthersHaveRoom)
   EXPECT_EQ(waits_for(now, state), "partitions of strong buckets to be copied to n3");
 }
 
+TEST_F(ChangeWait, AStrongPartitionMovesWithoutALimpingOwnerThatItHadBefore) {
+  make_strong({a, c, d});
+  now.buckets[0].durability = durability::fsync;
+  state.limping = {b};
+  EXPECT_EQ(waits_for(now, state), "");
+  now.buckets[0].min_in_sync = 3;
+  EXPECT_EQ(stalled_by({{}, {}, {b}}), nodes{b});
+  now.buckets[0].min_in_sync = 0;
+  make_strong({a, b, c});
+  state.limping = {d};
+  EXPECT_EQ(waits_for(now, state), "partitions of strong buckets to be copied to n3");
+}
+
+TEST_F(ChangeWait, ABrokenLinkStallsAMoveOnlyBetweenAPrimaryAndItsNextOwner) {
+  make_strong({a, b, c});
+  auto without_link = [this](node_id from, node_id to) {
+    return stalled_by({.absent = {}, .without_room = {}, .slow = {}, .unlinked = {to}, .observer = from});
+  };
+  EXPECT_EQ(without_link(a, d), nodes{d});
+  EXPECT_EQ(without_link(d, a), nodes{a});
+  EXPECT_EQ(without_link(b, d), nodes{});
+}
+
 TEST_F(ChangeWait, AStrongPartitionNeedsTheOwnersThatStayBeforeItGivesUpAReplica) {
   make_strong({a, d});
   EXPECT_EQ(waits_for(now, state), "");

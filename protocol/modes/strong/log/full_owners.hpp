@@ -25,11 +25,11 @@ struct disk_rule {
 
 class full_owners {
 public:
-  /// @param in_sync outlives this.
+  /// `owners` and `in_sync` outlive this.
   full_owners(const disk_rule& rule, const lease_view& leases, const std::set<node_id>& owners,
               const std::set<node_id>& in_sync, lease_instant now)
       : rooms_(rule.disks), disks_(rule.disks != nullptr && rule.disks->any_is_full() ? rule.disks : nullptr),
-        in_sync_(in_sync) {
+        owners_(owners), in_sync_(in_sync) {
     if (disks_ == nullptr)
       return;
     std::vector<disk_level> reachable;
@@ -41,9 +41,12 @@ public:
       if (leases.may_count_on(node, now))
         reachable.push_back(level);
     }
+    for (auto node : owners)
+      if (level_of(node) < disk_level::full)
+        owners_with_room_.insert(node);
     std::sort(reachable.begin(), reachable.end());
     needs_all_ =
-        move_needs_full_owners(owners, rule.keep, [this](node_id x) { return level_of(x) >= disk_level::full; });
+        move_needs_all_owners(owners, rule.keep, [this](node_id x) { return level_of(x) >= disk_level::full; });
     if (rule.keep > 0 && rule.keep <= reachable.size())
       tolerated_ = std::max(reachable[rule.keep - 1], needs_all_ ? disk_level::full : disk_level::low);
   }
@@ -54,6 +57,7 @@ public:
   bool is_dispensable(node_id node) const { return !needs_all_ && is_left_out(node); }
   /// The owners in sync whose disks are not full.
   const std::set<node_id>& with_room() const { return disks_ != nullptr ? with_room_ : in_sync_; }
+  const std::set<node_id>& owners_with_room() const { return disks_ != nullptr ? owners_with_room_ : owners_; }
   /// True if the partition takes data again as soon as the full owners have been left out.
   bool has_room_without_them() const { return tolerated_ < disk_level::full; }
 
@@ -79,8 +83,8 @@ public:
 private:
   const disk_view* rooms_; // Null: every write fits.
   const disk_view* disks_; // Null: no disk is full.
-  const std::set<node_id>& in_sync_;
-  std::set<node_id> with_room_;
+  const std::set<node_id>&owners_, &in_sync_;
+  std::set<node_id> owners_with_room_, with_room_;
   disk_level worst_ = disk_level::ample, tolerated_ = disk_level::exhausted;
   bool needs_all_ = false;
 };

@@ -220,10 +220,13 @@ std::optional<std::set<node_id>> log_leader::up_to_date() const {
   return nodes;
 }
 
-bool log_leader::has_all(node_id node) const {
+bool log_leader::is_following(node_id node) const {
   auto x = followers_.find(node);
-  return x != followers_.end() && x->second.what == follower::stage::streaming && x->second.follows &&
-         (replicated_ <= x->second.has || planted(bug::taken_in_early));
+  return x != followers_.end() && x->second.what == follower::stage::streaming && x->second.follows;
+}
+
+bool log_leader::has_all(node_id node) const {
+  return is_following(node) && (replicated_ <= followers_.at(node).has || planted(bug::taken_in_early));
 }
 
 bool log_leader::lacks_quick_owners() const {
@@ -254,9 +257,9 @@ bool log_leader::needs_an_epoch(lease_instant now) const {
 }
 
 std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, bool leaves, lease_instant now,
-                                                          size_t keep) {
+                                                          size_t keep, const std::set<node_id>& new_owners) {
   auto full = full_disks(now);
-  limping_owners limping{leases_, full.with_room(), keep, now};
+  limping_owners limping{leases_, {full.owners_with_room(), full.with_room(), new_owners}, keep, now};
   auto is_to_be_dropped = [&](node_id node) { return limping.is_to_be_dropped(node) || full.is_left_out(node); };
   auto is_fit = [&](node_id node) {
     return has_fit_link(node, now) && !limping.stays_out(node) && !full.is_left_out(node);
@@ -284,7 +287,9 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
            is_to_be_dropped(node) || (is_slow(node) && (!lacks_quick_owners() || !leases_.may_count_on(node, now)));
   };
   facts.whole = up_to_date;
-  facts.dispensable = [&full](node_id node) { return full.is_dispensable(node); };
+  facts.dispensable = [&](node_id node) {
+    return full.is_dispensable(node) || (limping.stays_out(node) && is_following(node));
+  };
   auto next = next_roles(roles_, self_, owners_, facts);
   if (next && next->primary != self_ && is_for(preferred) && roles_.in_sync.contains(preferred))
     next->primary = preferred; // This node is no owner any more.

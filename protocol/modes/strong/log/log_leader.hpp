@@ -96,9 +96,9 @@ public:
   std::chrono::milliseconds permit_time() const { return leases_.lease() * 2 / 5; }
 
   /// The roles to propose for the next ring, if any. @param preferred the primary of a healthy partition.
-  /// @param leaves this node is about to stop. @param keep see limping_owners.
+  /// @param leaves this node is about to stop. @param keep, new_owners see limping_owners.
   std::optional<partition_roles> proposed_roles(node_id preferred, bool leaves, lease_instant now,
-                                                size_t keep = SIZE_MAX);
+                                                size_t keep = SIZE_MAX, const std::set<node_id>& new_owners = {});
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
   /// May read the store. @param feed_bytes so much of the log may be kept for the change feed anyway.
   position needed_after(lease_instant now, uint64_t feed_bytes);
@@ -157,6 +157,8 @@ private:
   /// True if fewer owners than writes need are in sync and not slow.
   bool lacks_quick_owners() const;
   /// True if the link to the owner allows it to join the in-sync set, or to become the primary.
+  /// True if the node has a whole copy, and gets each new entry.
+  bool is_following(node_id node) const;
   bool has_fit_link(node_id node, lease_instant now) const;
   bool may_read_until(lease_instant then) const;
   bool needs_an_epoch(lease_instant now) const;

@@ -15,10 +15,12 @@ struct disks final : lease_view {
   bool has_lapsed(node_id /*node*/, lease_instant /*since*/, lease_instant /*now*/) const override { return false; }
   bool is_free_of(node_id /*node*/, uint64_t /*epoch*/, lease_instant /*now*/) const override { return true; }
   sync_times sync_times_of(node_id node) const override { return times.at(node); }
-  limping_owners judge(const std::set<node_id>& in_sync, size_t keep = 2) const { return {*this, in_sync, keep, {}}; }
+  limping_owners judge(const std::set<node_id>& in_sync, size_t keep = 2) const {
+    return {*this, {owners, in_sync, new_owners}, keep, {}};
+  }
 
   std::map<node_id, sync_times> times{{a, {2ms, {}}}, {b, {3ms, {}}}, {c, {300ms, 300ms}}};
-  std::set<node_id> silent;
+  std::set<node_id> silent, owners{a, b, c}, new_owners;
 };
 
 TEST(LimpingOwners, AreDroppedOnlyWhileEnoughQuickOnesAreLeft) {
@@ -48,6 +50,21 @@ TEST(LimpingOwners, StayOutOnProbationUnlessTheyAreNeeded) {
   EXPECT_FALSE(x.judge({a}).stays_out(c));
   x.times[c].held = {};
   EXPECT_FALSE(x.judge({a, b}).stays_out(c));
+}
+
+TEST(LimpingOwners, AreTakenInByAMoveOnlyIfTheyAreNewOrItCannotEndWithoutThem) {
+  disks x;
+  constexpr node_id d{3};
+  x.times[d] = {};
+  x.owners = {a, c, d};
+  x.new_owners = {d};
+  EXPECT_TRUE(x.judge({a, b}).stays_out(c));
+  x.new_owners = {c};
+  EXPECT_FALSE(x.judge({a, b}).stays_out(c));
+  x.new_owners = {};
+  x.owners = {a, c};
+  EXPECT_FALSE(x.judge({a, b}).stays_out(c));
+  EXPECT_FALSE(x.judge({a, b, c}).is_to_be_dropped(c));
 }
 
 struct DiskPace : testing::Test {
