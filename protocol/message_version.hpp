@@ -75,7 +75,7 @@ constexpr uint16_t first_with_confirmed_copies = 32, first_with_roll_calls = 32;
 constexpr uint16_t first_with_sloppy_listings = 32;
 constexpr uint16_t first_with_sibling_amendments = 32, first_with_amending_tombstones = 32;
 constexpr uint16_t first_with_ranges = 32, first_with_changes = 32, first_with_inspections = 32;
-constexpr uint16_t first_with_lag_notes = 32;
+constexpr uint16_t first_with_lag_notes = 32, first_with_repeated_scripts = 32;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include <set>
+
 namespace crema::gateway::resp {
 
 struct transaction {
@@ -26,7 +28,9 @@ struct transaction {
   protocol::strong::queued_commands commands; ///< For the primary.
   std::vector<size_t> pops; ///< The places of the commands that pop, and of the scripts that may write.
   bool has_script = false;
-  bool follower_read = true; ///< A backup may answer all of `commands`.
+  std::set<std::string> scripts;    ///< The digests of the scripts whose text `commands` has since it became large.
+  size_t repeated_script_bytes = 0; ///< The size of the texts that `commands` gives by those digests.
+  bool follower_read = true;        ///< A backup may answer all of `commands`.
   std::vector<own_command> own;
   std::string first_key; ///< Says which primary.
   bool crosses = false;  ///< Its keys are in several partitions.

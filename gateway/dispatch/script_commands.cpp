@@ -141,11 +141,31 @@ result<void> run_eval(call& c) {
   return send_script(c, &c.args[1]);
 }
 
+/// Queues the text of a script once, and its digest from then on (protocol/modes/strong/script_digests.hpp).
+result<void> queue_in_large_transaction(call& c, const std::string& name, std::shared_ptr<const std::string> script) {
+  auto& multi = c.client.multi;
+  if (multi.scripts.contains(name) && multi.repeated_script_bytes < protocol::strong::repeated_script_bytes_max) {
+    multi.repeated_script_bytes += script->size();
+    std::string_view digest{name};
+    return send_script(c, &digest, {}, std::move(script));
+  }
+  auto queued = multi.commands.size();
+  std::string_view text{*script};
+  CREMA_CHECK(send_script(c, &text));
+  if (multi.commands.size() > queued)
+    multi.scripts.insert(name);
+  return {};
+}
+
 result<void> run_evalsha(call& c) {
   auto name = to_lower(c.args[1]);
   auto cached = c.env.scripts.find(name);
-  if (cached && protocol::strong::suits_digest(cached->size()) && c.text.size() < digested_call_bytes_max &&
-      !c.client.multi.open && !c.explained) {
+  auto suits_digest = cached && protocol::strong::suits_digest(cached->size()) && !c.explained;
+  if (suits_digest && c.client.multi.open &&
+      c.client.multi.commands.bytes() >= protocol::strong::large_transaction_bytes &&
+      c.env.facts().all_speak(first_with_repeated_scripts))
+    return queue_in_large_transaction(c, name, std::move(cached));
+  if (suits_digest && c.text.size() < digested_call_bytes_max && !c.client.multi.open) {
     std::string_view digest{name};
     return send_script(c, &digest, {}, std::move(cached));
   }

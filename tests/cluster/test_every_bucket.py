@@ -151,3 +151,14 @@ class LoadedScripts(DumpCase):
             self.assertEqual(client.pipeline([("EVALSHA", name, 1, "n") for name in names * 2]), [2, 12, 13, 23])
             self.assertEqual(primary.ask("SCRIPT", "EXISTS", *names), [1, 1])
             self.assertIn("read-only", str(client.call("EVALSHA_RO", names[1], 1, "n")))
+
+    def test_a_transaction_that_calls_a_long_script_thousands_of_times_carries_it_once(self):
+        cluster = self.cluster(buckets=[{**BUCKETS[3], "db": 0}])
+        wait_until(lambda: cluster["n1"].ask("SET", "begun", 1) == "OK", SOON, "the bucket serves")
+        for step, node in enumerate(cluster, 1):
+            script = f"return redis.call('incrby', KEYS[1], {step}) --" + "x" * 20000
+            call = ("EVALSHA", hashlib.sha1(script.encode()).hexdigest(), 1, node.name)
+            with node.client() as client:
+                self.assertIn("negative", str(client.call("EVAL", script, -1)))  # Only this node has the script now.
+                replies = client.pipeline([("MULTI",), *[call] * 4000, ("EXEC",)])
+                self.assertEqual(replies[-1], list(range(step, 4001 * step, step)))

@@ -40,7 +40,8 @@ std::optional<size_t> resolve_scripts(protocol::strong::request& what, const rep
     return script;
   };
   auto cache = [&](const std::string& script) {
-    if (gateway != nullptr && op.copy_number() > 0 && op.from != env.self)
+    auto may_be_repeated = what.transaction && op.data.size() >= protocol::strong::large_transaction_bytes;
+    if (gateway != nullptr && (may_be_repeated || (op.copy_number() > 0 && op.from != env.self)))
       gateway->cache_script(script);
   };
   return protocol::strong::resolve_digests(what, find, cache) ? std::optional{bytes} : std::nullopt;

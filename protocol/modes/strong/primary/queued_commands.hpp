@@ -24,6 +24,7 @@ public:
     }
   }
   size_t size() const { return offsets_.size(); }
+  size_t bytes() const { return encoded_.size(); }
   bool empty() const { return offsets_.empty(); }
 
   std::string_view name(size_t i) const {
