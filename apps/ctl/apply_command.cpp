@@ -112,6 +112,7 @@ private:
       return why_.contains(phrase::force_epoch) ? needs_force : needs_retry;
     }
     changed_ = true;
+    tell_committed(planned->tree);
     why_ = "the change is committed but has not finished";
     return std::nullopt;
   }
@@ -121,6 +122,13 @@ private:
     std::string why;
     auto shown = ask_at({node_}, {"KV.TOPOLOGY", "SHOW"}, why);
     return !shown || shown->tree.value("job", nlohmann::json{}).is_object();
+  }
+
+  /// Scripts compare the standard output, so the list goes to standard error.
+  static void tell_committed(const nlohmann::json& plan) {
+    auto changes = texts_in(plan, "changes");
+    for (const auto& change : changes.empty() ? texts_in(plan, "bucket_changes") : changes)
+      std::cerr << "committed: " << harmless(change) << "\n";
   }
 
   void tell_notes() const {

@@ -164,6 +164,7 @@ class Buckets(ClusterCase):
         cluster = self.cluster(1, buckets=[{"name": "shop", "n": 1}])
         self.bucket(cluster["n1"], "set", "shop", "keep_changes_s=3600")
         self.assertIn("set bucket shop: keep_changes_s from 3600 to", cluster["n1"].ctl("apply", str(cluster.file)).stdout)
+        self.assertIn("committed: set bucket shop: keep_changes_s from 3600 to", cluster["n1"].ctl("apply", cluster.file, "--yes").stderr)
 
     def test_a_file_is_applied_as_a_plan(self):
         cluster = self.cluster(3)
