@@ -62,10 +62,9 @@ void bucket_scan::check_bucket_is_same() {
     return;
   auto status = nodes_.ask_status();
   auto is_same = [this](const nlohmann::json& b) {
-    // Sharding gives a bucket a new id, although it keeps its keys.
-    auto was_sharded = bucket_.one_partition && config::text_in(b, "transactions") == "slot";
-    return config::text_in(b, "name") == bucket_.name &&
-           (!b.contains("id") || config::text_in(b, "id") == bucket_.id || was_sharded);
+    // Sharding gives a bucket a new id, although it keeps its keys. Older releases tell no ids.
+    return config::text_in(b, "name") == bucket_.name && (!b.contains("id") || config::text_in(b, "id") == bucket_.id ||
+                                                          config::text_in(b, "former_id") == bucket_.id);
   };
   if (!status)
     covered_.add_gap(nodes_.why());

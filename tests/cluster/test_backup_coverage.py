@@ -425,6 +425,22 @@ class Files(CoverageCase):
             listener.close()
             self.assertEqual(dump.wait(SETTLES), 0)
 
+    def test_a_bucket_in_one_partition_that_is_replaced_by_a_sharded_one_is_not_complete(self):
+        self.assertEqual(self.node.ctl("bucket", "create", "shop", "db=7", "mode=strong", "n=1", "transactions=bucket").returncode, 0)
+        self.put(self.node, 7, named("a", 10000))
+        self.assertEqual(self.node.ask("ACL", "SETUSER", "default", "-kv.snapshot"), "OK")  # The dump then reads key by key.
+        address, directory = f"{self.node.host}:{self.node.port}", self.directory()
+        words = "dump", "--output", directory / "dump", "--bucket", "shop", "--rate", "2000", "--address", address
+        run = self.enterContext(subprocess.Popen([BINARY, *words], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+        wait_until(lambda: any(x.stat().st_size for x in directory.glob("dump*")), SETTLES, "it has read some keys", 0.01)
+        run.send_signal(signal.SIGSTOP)
+        changes = ("drop", "shop", "--yes"), ("create", "shop", "db=7", "mode=strong", "n=1")
+        codes = [self.node.ctl("bucket", *words).returncode for words in changes]
+        run.send_signal(signal.SIGCONT)
+        self.assertEqual(codes, [0, 0])
+        self.assertIn("dropped while it was read", run.communicate(timeout=SETTLES)[1])
+        self.assertEqual(run.returncode, 1)
+
     def test_a_bucket_that_is_replaced_while_it_is_read_is_not_complete(self):
         self.put(self.node, 0, named("a", 3000))
         address, directory = f"{self.node.host}:{self.node.port}", self.directory()
