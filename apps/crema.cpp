@@ -13,23 +13,10 @@
 #include <cstdio>
 #include <exception>
 #include <iostream>
-#include <optional>
-#include <set>
 
 namespace {
 
 using namespace crema::cli;
-
-/// An empty value, as from a shell variable that is not set, must not widen what a command overwrites.
-std::optional<std::string> empty_choice_in(const CLI::App& command) {
-  if (!std::set<std::string>{"restore", "load", "import", "detach"}.contains(command.get_name()))
-    return std::nullopt;
-  for (const char* name : {"--bucket", "--into", "--db", "--node"})
-    if (const auto* option = command.get_option_no_throw(name); option != nullptr)
-      if (std::ranges::contains(option->results(), std::string{}))
-        return name;
-  return std::nullopt;
-}
 
 /// Parses the line, which sets `chosen`, and runs that.
 int run_line(CLI::App& app, const command_line& line, const action& chosen) {
@@ -50,8 +37,6 @@ int run_line(CLI::App& app, const command_line& line, const action& chosen) {
     std::cerr << help_of(*line.command); // The command is missing.
     return exit_usage;
   }
-  if (auto name = empty_choice_in(*line.command))
-    return misused(*name + " is empty: give it a value, or leave it out");
   return chosen();
 }
 

@@ -4,6 +4,7 @@
 #include "apps/commands.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
+#include "apps/usage/option_facts.hpp"
 #include "base/whole_number.hpp"
 
 #include <CLI/CLI.hpp>
@@ -53,14 +54,16 @@ void add_restore_command(CLI::App& app, action& chosen) {
   command
       ->add_option("DIRECTORY", options->directory, "Where crema backup has saved it: a folder or s3://BUCKET/PREFIX")
       ->required();
-  add_transfer_options(*command, *options, "Only this bucket or db (default: all, with users and function libraries)");
+  refusing_empty(add_transfer_options(*command, *options,
+                                      "Only this bucket or db (default: all, with users and function libraries)"));
   command
       ->add_option_function<std::string>(
           "--at", [options](const std::string& text) { choose_moment(text, *options); },
           "A time, such as 14:02 or '10 minutes ago', or the number of a backup from crema backup --list (default: the "
           "newest)")
       ->type_name("TIME|NUMBER");
-  command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket")->type_name("BUCKET");
+  refusing_empty(command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket"))
+      ->type_name("BUCKET");
   command->add_flag("--overwrite", options->overwrite,
                     "Also into buckets that have keys: those that the backup has are replaced, others stay");
   command

@@ -4,4 +4,5 @@
 
 namespace CLI { // NOLINT(readability-identifier-naming): the library's name.
 class App;      // NOLINT(readability-identifier-naming)
+class Option;   // NOLINT(readability-identifier-naming)
 } // namespace CLI

@@ -16,6 +16,7 @@
 #include "apps/transfer/room_check.hpp"
 #include "apps/transfer/sibling_writes.hpp"
 #include "apps/transfer/wall_clock.hpp"
+#include "apps/usage/option_facts.hpp"
 #include "config/json_reader.hpp"
 
 #include <CLI/CLI.hpp>
@@ -373,8 +374,8 @@ void add_load_command(CLI::App& app, action& chosen) {
   auto* command =
       app.add_subcommand("load", "Write keys from a file that crema dump has written, or from SET commands");
   command->add_option("FILE", options->file, "The file; - reads standard input")->required();
-  add_transfer_options(*command, *options,
-                       "Write all into this bucket (default: the one that each line names, or db 0)");
+  refusing_empty(add_transfer_options(*command, *options,
+                                      "Write all into this bucket (default: the one that each line names, or db 0)"));
   command->add_option("--skip", options->skip,
                       "Leave out so many lines or commands, as a load that ended early has said");
   command->footer("Examples:\n  crema load all.jsonl\n  zcat carts.jsonl.gz | crema load - --bucket carts\n"

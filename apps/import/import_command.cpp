@@ -6,6 +6,7 @@
 #include "apps/import/source_finder.hpp"
 #include "apps/import/verify.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "apps/usage/option_facts.hpp"
 #include "base/whole_number.hpp"
 
 #include <CLI/CLI.hpp>
@@ -139,11 +140,11 @@ void add_import_command(CLI::App& app, action& chosen) {
                       "An RDB or append-only file, Redis' directory, an archive, - for standard input, or "
                       "redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DB]");
   command->add_option("SHARD", o.shards, "The files or directories of further shards");
-  add_transfer_options(*command, o, "Write into this bucket (default: the one with the number of the source's db)");
-  command
-      ->add_option_function<std::vector<std::string>>(
-          "--db", [options](const auto& given) { importer::read_db_choices(given, *options); },
-          "Import only these dbs of the source, optionally into other buckets")
+  refusing_empty(add_transfer_options(*command, o,
+                                      "Write into this bucket (default: the one with the number of the source's db)"));
+  refusing_empty(command->add_option_function<std::vector<std::string>>(
+                     "--db", [options](const auto& given) { importer::read_db_choices(given, *options); },
+                     "Import only these dbs of the source, optionally into other buckets"))
       ->type_name("DB[:BUCKET][,...]")
       ->allow_extra_args(false);
   auto* verify =

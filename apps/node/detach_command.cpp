@@ -2,6 +2,7 @@
 #include "apps/commands.hpp"
 #include "apps/node/run_node.hpp"
 #include "apps/serve/serve_detach.hpp"
+#include "apps/usage/option_facts.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -63,7 +64,8 @@ void add_detach_command(CLI::App& app, action& chosen) {
       ->needs(dir);
   command->add_option("--config", options->config, "The JSON file of the copy: another cluster name, its own addresses")
       ->excludes(dir);
-  command->add_option("--node", options->node, "Only this node (default: all whose data is on this machine)")
+  refusing_empty(
+      command->add_option("--node", options->node, "Only this node (default: all whose data is on this machine)"))
       ->excludes(dir);
   command->footer(
       "Run it on each machine of the copy before you start its nodes; the original may keep running.\nCopy "

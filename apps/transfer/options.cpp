@@ -8,10 +8,9 @@
 
 namespace crema::cli {
 
-void add_transfer_options(CLI::App& command, transfer_options& options, const std::string& about_bucket) {
+CLI::Option* add_transfer_options(CLI::App& command, transfer_options& options, const std::string& about_bucket) {
   add_address_option(command, options.nodes);
-  if (!about_bucket.empty())
-    command.add_option("--bucket", options.bucket, about_bucket);
+  auto* bucket = about_bucket.empty() ? nullptr : command.add_option("--bucket", options.bucket, about_bucket);
   command
       .add_option("--timeout", options.patience_s,
                   "Seconds to go on trying each request, at all nodes, while none can do it")
@@ -22,6 +21,7 @@ void add_transfer_options(CLI::App& command, transfer_options& options, const st
                   "At most so many requests a second, about one for each key: clients notice less (default: no limit)")
       ->check(CLI::Range(1, 1'000'000));
   command.add_flag("--quiet", options.quiet, "Do not show progress");
+  return bucket;
 }
 
 std::string same_options(const transfer_options& options) {

@@ -19,7 +19,8 @@ struct transfer_options {
 };
 
 /// @param about_bucket empty: the command is about all.
-void add_transfer_options(CLI::App& command, transfer_options& options, const std::string& about_bucket);
+/// @returns the option --bucket, if there is one.
+CLI::Option* add_transfer_options(CLI::App& command, transfer_options& options, const std::string& about_bucket);
 
 /// The options that were given, for a command that goes on where this one ends: " --bucket carts".
 std::string same_options(const transfer_options& options);

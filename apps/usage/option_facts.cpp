@@ -50,6 +50,13 @@ option_facts facts_of(const CLI::Option& option) {
   return facts;
 }
 
+CLI::Option* refusing_empty(CLI::Option* option) {
+  return option->each([name = option->get_name()](const std::string& value) {
+    if (value.empty())
+      throw CLI::ParseError{name + " is empty: give it a value, or leave it out", CLI::ExitCodes::ValidationError};
+  });
+}
+
 std::vector<const CLI::Option*> visible_options(const CLI::App& command) {
   return command.get_options([](const CLI::Option* x) { return !x->get_group().empty(); });
 }

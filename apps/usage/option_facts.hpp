@@ -6,10 +6,6 @@
 #include <string>
 #include <vector>
 
-namespace CLI { // NOLINT(readability-identifier-naming): the library's name.
-class Option;   // NOLINT(readability-identifier-naming)
-} // namespace CLI
-
 namespace crema::cli {
 
 struct option_facts {
@@ -20,6 +16,10 @@ struct option_facts {
 };
 
 option_facts facts_of(const CLI::Option& option);
+
+/// Makes the parser refuse an empty value, as from a shell variable that is not set. This is for options that narrow
+/// what a command overwrites.
+CLI::Option* refusing_empty(CLI::Option* option);
 
 /// The options and positional arguments that are not hidden.
 std::vector<const CLI::Option*> visible_options(const CLI::App& command);
