@@ -14,12 +14,19 @@
 #include <fmt/format.h>
 
 #include <iostream>
+#include <system_error>
 
 #include <sys/stat.h>
 
 namespace crema::cli {
 
 namespace {
+
+bool has_met_full_disk(const backup_summary& summary) {
+  return summary.point.number != 0 && any_of(summary.errors.shown(), [](const std::string& x) {
+           return x.contains(std::generic_category().message(ENOSPC));
+         });
+}
 
 int make_backup(const backup_options& options) {
   if (options.directory == "list" || options.directory == "check")
@@ -28,16 +35,23 @@ int make_backup(const backup_options& options) {
   backup_summary summary;
   archive backups;
   damage_check check{backups, options.quiet};
+  auto prune = [&]() -> result<void> {
+    CREMA_TRY(summary.pruned, backups.reload() ? keep_newest(backups, check, options.keep) : fail(backups.error()));
+    return {};
+  };
   if (backups.open(options.directory, archive::use::write))
     backup_run{options, backups, check, summary}.run();
   else
     summary.errors.add(backups.error());
-  if (summary.point.complete && !summary.point.is_partial() && options.keep > 0) {
-    auto pruned = backups.reload() ? keep_newest(backups, check, options.keep) : fail(backups.error());
-    if (pruned)
-      summary.pruned = std::move(*pruned);
-    else
-      summary.errors.add("the backup is saved, but older ones were not removed: " + pruned.error().text);
+  if (options.keep > 0 && summary.point.complete) {
+    if (auto done = prune(); !done)
+      summary.errors.add("the backup is saved, but older ones were not removed: " + done.error().text);
+  } else if (options.keep > 0 && has_met_full_disk(summary)) {
+    auto done = prune();
+    summary.errors.add(!done ? "older backups were not removed either: " + done.error().text
+                       : summary.pruned.has_removed
+                           ? "--keep has now removed older backups, so the next run may have room"
+                           : "a lower --keep makes room if a newer backup was made with --full");
   }
   auto code = report_run(options, summary);
   if (backups.is_in_use()) // The other run reports its own outcome.

@@ -48,8 +48,8 @@ void tell_how_to_go_on(const backup_options& o, const backup_summary& summary) {
   if (o.full && summary.point.bytes() == 0)
     options += " --full";
   std::cerr << fmt::format(
-      "earlier backups are as they were, and {} keys need not be read again; to go on: crema backup {}{}\n",
-      summary.changed, shell_word(o.directory), options);
+      "{} backups are as they were, and {} keys need not be read again; to go on: crema backup {}{}\n",
+      summary.pruned.has_removed ? "the remaining" : "earlier", summary.changed, shell_word(o.directory), options);
 }
 
 void tell_result(const backup_summary& summary) {

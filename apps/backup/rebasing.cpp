@@ -47,6 +47,8 @@ result<void> join_chain(archive& backups, const backup_point& point, uint64_t ba
 } // namespace
 
 result<backup_point> rebase(archive& backups, const backup_point& point, uint64_t base) {
+  if (point.builds_on == base && all_of(point.buckets, [](const saved_bucket& b) { return b.whole; }))
+    return point; // A full disk would have no room for its manifest.
   auto joined = point;
   joined.builds_on = base;
   for (auto& bucket : joined.buckets)

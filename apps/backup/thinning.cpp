@@ -59,8 +59,8 @@ result<std::vector<const backup_point*>> last_whole_ones(const archive& backups,
   CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [](const backup_point& x) {
               return !x.is_partial() && x.left_out.empty() && exceptions_of(x).empty();
             }));
-  auto names = backups.points().back().left_out;
-  for (const auto& b : backups.points().back().buckets)
+  auto names = backups.newest_complete()->left_out;
+  for (const auto& b : backups.newest_complete()->buckets)
     names.push_back(b.name());
   for (const auto& name : names) {
     CREMA_TRY(found.emplace_back(), newest_intact(backups, check, [&name](const backup_point& x) {
@@ -82,7 +82,7 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   assert(count > 0);
   pruning done;
   const auto& points = backups.points();
-  if (!has_many_more(backups, count))
+  if (backups.newest_complete() == nullptr || backups.newest_complete()->is_partial() || !has_many_more(backups, count))
     return done;
   const backup_point* oldest = nullptr;
   for (uint32_t i = 0; i < count; ++i) {
@@ -95,7 +95,8 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   std::vector<const backup_point*> staying{oldest};
   std::vector<uint64_t> going; // The newest first, so that what is left can be restored at any moment.
   for (auto x = points.rbegin(); x != points.rend(); ++x)
-    if (x->number > oldest->number && x->base() < oldest->number) { // A point of `crema backup --follow`.
+    if (x->complete && x->number > oldest->number &&
+        x->base() < oldest->number) { // A point of `crema backup --follow`.
       staying.insert(staying.begin(), &*x);
     } else if (x->number < oldest->number && contains(whole_ones, &*x)) {
       staying.push_back(&*x);
@@ -118,6 +119,7 @@ result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t coun
   if (!all_of(going, [&](uint64_t number) { return backups.drop(number); }) ||
       !all_of(detached, [&](const auto& x) { return backups.remove_unused(x); }))
     return fail(backups.error());
+  done.has_removed = !going.empty();
   return done;
 }
 

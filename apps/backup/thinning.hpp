@@ -17,10 +17,11 @@ namespace crema::cli {
 struct pruning {
   std::vector<uint64_t> spared; ///< Older backups that stay, because they are the last whole ones.
   bool is_postponed = false;    ///< Nothing was removed, because a reader may need it.
+  bool has_removed = false;
 };
 
 /// @param count at least so many backups that can be restored stay, and about a quarter more at most.
-/// @pre The newest backup has ended.
+/// Nothing is removed while the newest backup that has ended is partial.
 result<pruning> keep_newest(archive& backups, damage_check& check, uint32_t count);
 
 } // namespace crema::cli

@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 
+from disks import Disk, own_mounts
 from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
 from network import Network
 from test_dump import MARK
@@ -372,6 +373,18 @@ class Files(CoverageCase):
         self.assertIn("older ones were not removed", self.backup([self.node], "--keep", 2, code=1)["errors"][0])
         self.assertEqual([x.name for x in (self.saved / "0002").iterdir()], ["backup.json"])
         self.assertEqual(self.restored(self.node, "default", "--at", 2), named("a"))
+
+    def test_a_lower_keep_makes_room_on_a_full_disk(self):
+        own_mounts(self)
+        disk = Disk(self, self.saved, 4)
+        self.put(self.node, 0, named("a"))
+        for _ in range(3):
+            self.backup([self.node], "--full")
+        disk.fill()
+        self.assertIn("a lower --keep", self.backup([self.node], "--keep", 3, code=1)["errors"][-1])
+        self.assertIn("has now removed", self.backup([self.node], "--keep", 1, code=1)["errors"][-1])
+        self.assertEqual(self.restored(self.node, "default"), named("a"))
+        self.backup([self.node], "--keep", 1)
 
     def test_pruning_keeps_the_last_copy_of_each_bucket(self):
         self.put(self.node, 1, named("a"))
