@@ -66,7 +66,7 @@ void scrubber::begin_scrub(const repair_order& order, bool by_itself, bool only_
       add(vnode);
   job_.vnodes = job_.due.size();
   ctx_.env->log->info("scrub of {} vnodes begins{}", job_.vnodes,
-                      only_primaries ? ", once after the upgrade"
+                      only_primaries ? ", once for this data directory"
                       : by_itself    ? ", it is due"
                                      : "");
   ctx_.soon([this, id] {
