@@ -61,13 +61,35 @@ void backup_run::run() {
   for (const auto& b : point_.buckets)
     chosen.push_back(*nodes_.find_bucket(b.name()));
   progress_ = std::make_unique<progress>(o_.quiet, o_.follow ? 0 : nodes_.estimate_keys(chosen));
-  for (size_t i = 0; i < point_.buckets.size(); ++i)
-    if (!save_bucket(i))
-      return stop();
+  if (!save_buckets())
+    return stop();
   point_.complete = !interrupted();
   if (!point_.complete || !save_point())
     return stop();
   progress_->clear();
+}
+
+/// An interrupted backup may end within a collection, so a bucket can build on it only if it is read to its end.
+bool backup_run::save_buckets() {
+  for (size_t i = 0; i < point_.buckets.size(); ++i) {
+    if (!save_bucket(i))
+      return false;
+    if (const auto& bucket = point_.buckets[i]; summary_.continues != 0 && bucket.is_partial() && !bucket.whole)
+      return build_on_last_complete() && save_buckets();
+  }
+  return true;
+}
+
+bool backup_run::build_on_last_complete() {
+  const auto* base = archive_.newest_complete();
+  point_.builds_on = base != nullptr ? base->number : 0;
+  summary_.continues = summary_.changed = summary_.gone = looked_at_ = bytes_ = 0;
+  chains_.clear();
+  for (const auto& b : std::exchange(point_.buckets, {}))
+    choose_chain({b.settings, true, 0, 0, {}, b.partitions}, base);
+  if (save_point() && !archive_.remove_unused(point_))
+    why_ = archive_.error();
+  return why_.empty();
 }
 
 bool backup_run::look() {
@@ -124,7 +146,7 @@ bool backup_run::choose_buckets(const nlohmann::json& status) {
     estimated_keys_[name] = number_in(b, "keys");
     if (o_.buckets.empty() ||
         any_of(o_.buckets, [&](const auto& given) { return nodes_.find_bucket(given)->name == name; }))
-      choose_chain(empty_bucket_like(b, point_));
+      choose_chain(empty_bucket_like(b, point_), archive_.find(point_.number - 1));
     else
       point_.left_out.push_back(std::move(name));
   }
@@ -146,8 +168,7 @@ bool backup_run::may_read_all() {
 }
 
 /// A run can build on the previous backup if all its files are intact, and the bucket is still the same.
-void backup_run::choose_chain(saved_bucket bucket) {
-  const auto* before = archive_.find(point_.number - 1);
+void backup_run::choose_chain(saved_bucket bucket, const backup_point* before) {
   const auto* known = before != nullptr ? before->find_bucket(bucket.name()) : nullptr;
   bucket_chain chain;
   bucket.has_pages = saves_pages(bucket);
@@ -217,8 +238,8 @@ bool backup_run::save_bucket(size_t number) {
 bool backup_run::stays_empty(size_t number) {
   const auto& bucket = point_.buckets[number];
   const auto& chain = chains_[number];
-  if (bucket.whole || bucket.has_pages || chain.back()->keys > 0 || chain.back()->is_partial() ||
-      estimated_keys_[bucket.name()] > 0 || !nodes_.select(bucket.name()))
+  if (bucket.whole || bucket.has_pages || summary_.continues != 0 || chain.back()->keys > 0 ||
+      chain.back()->is_partial() || estimated_keys_[bucket.name()] > 0 || !nodes_.select(bucket.name()))
     return false;
   auto told = nodes_.ask_all({{"DBSIZE"}}, false);
   return told && told->front().what == resp_reply::kind::integer && told->front().integer == 0;
@@ -344,6 +365,7 @@ backup_run::outcome backup_run::try_bucket(size_t number, method& how) {
   }
   if (whole && bucket.missing == 0)
     bucket.feed = std::move(feed);
+  bucket.feed_ms = whole && bucket.missing == 0 ? saver.feed_ms() : 0;
   summary_.changed += saver.changed();
   summary_.gone += saver.gone();
   why_ = saver.error();

@@ -63,7 +63,11 @@ private:
   bool is_own_directory();
   bool may_read_all();
   bool choose_buckets(const nlohmann::json& status);
-  void choose_chain(saved_bucket bucket);
+  /// @param before may be null.
+  void choose_chain(saved_bucket bucket, const backup_point* before);
+  bool save_buckets();
+  /// Drops what this run has saved, and does not continue the interrupted backups any more.
+  bool build_on_last_complete();
   /// Sets `sharded` to the bucket's new form if it is not in one partition any more.
   bool look_for_sharding(const std::string& name, std::optional<saved_bucket>& sharded);
   bool save_bucket(size_t number);

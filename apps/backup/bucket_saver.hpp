@@ -41,6 +41,8 @@ public:
   /// Why a try has failed, if another one may succeed.
   enum class setback : uint8_t { none, snapshot_ended, no_snapshots, cursor_too_old, data_repaired };
   setback set_back_by() const { return setback_; }
+  /// The cluster's time when save_changes() began. 0: it has not.
+  uint64_t feed_ms() const { return feed_ms_; }
 
   uint64_t keys() const { return keys_; }
   uint64_t changed() const { return changed_; }
@@ -112,6 +114,7 @@ private:
   uint64_t keys_ = 0, changed_ = 0, gone_ = 0, missing_ = 0;
   std::optional<bool> has_found_import_;
   setback setback_ = setback::none;
+  uint64_t feed_ms_ = 0;
   std::string error_;
 };
 

@@ -97,7 +97,7 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
   std::map<std::pair<partition_id, std::string>, change> changes;
   size_t held_bytes = 0;
   auto progress_at = clock::now();
-  for (uint64_t begun_ms = 0, complete_ms = 0; begun_ms == 0 || complete_ms < begun_ms;) {
+  for (uint64_t complete_ms = 0; feed_ms_ == 0 || complete_ms < feed_ms_;) {
     auto batch = read_feed(nodes_, cursor, {"COUNT", feed_batch_keys, "REACHABLE", "MEMBERS"});
     if (held_bytes > held_bytes_max)
       batch = crema::fail(errc::behind, "most of its keys may have changed");
@@ -108,7 +108,7 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
       return fail(batch.error().text);
     }
     cursor = std::move(batch->cursor);
-    begun_ms = begun_ms != 0 ? begun_ms : batch->now_ms;
+    feed_ms_ = feed_ms_ != 0 ? feed_ms_ : batch->now_ms;
     complete_ms = batch->complete_ms;
     unread.merge(batch->unread);
     for (auto& x : batch->changes) {
@@ -123,7 +123,7 @@ bool bucket_saver::save_changes(bucket_scan& scan, std::string& cursor, std::set
     }
     if (!nodes_.pace(batch->changes.size()))
       return lost_nodes();
-    if (batch->state != "waiting" || complete_ms >= begun_ms) {
+    if (batch->state != "waiting" || complete_ms >= feed_ms_) {
       progress_at = clock::now();
     } else if (clock::now() - progress_at > nodes_.patience()) {
       setback_ = setback::cursor_too_old; // A comparison of all keys saves the partitions that can be read.

@@ -33,8 +33,9 @@ result<void> key_restorer::write_bucket(const restore_step& step, merged_keys sa
   presence_check checked{saved, nodes_, step.is_strong()};
   result<void> written;
   while (auto x = !written || interrupted() ? std::nullopt : o_.missing ? checked.next() : saved.next()) {
-    read_ += x->begins_key() ? 1 : 0;
-    if (read_ <= o_.skip)
+    auto counts = counts_for_skip(*x, *step.saved);
+    read_ += counts && x->begins_key() ? 1 : 0;
+    if (counts ? read_ <= o_.skip : read_ < o_.skip)
       continue;
     shown.resume_at(o_.skip);
     if (checked.is_present())
@@ -58,7 +59,7 @@ result<void> key_restorer::write_bucket(const restore_step& step, merged_keys sa
 result<void> key_restorer::write_key(const restore_step& step, saved_key&& x) {
   CREMA_TRY(auto fits, room_.admits(step.into, as_incoming(x)));
   if (!fits)
-    skip_max_ = std::min(skip_max_, read_ - 1);
+    skip_max_ = std::min(skip_max_, done_);
   auto is_served = !fits    ? collections_.discard()
                    : x.part ? write_part(step, std::move(x))
                             : write_values(step, std::move(x));
@@ -66,6 +67,7 @@ result<void> key_restorer::write_key(const restore_step& step, saved_key&& x) {
 }
 
 void key_restorer::refused(const restore_step& step, const std::string& key, const std::string& why) {
+  skip_max_ = std::min(skip_max_, done_);
   failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), step.into, why));
 }
 
@@ -89,10 +91,10 @@ bool key_restorer::write_values(const restore_step& step, saved_key&& x) {
   for (const auto& value : x.values)
     bytes_ += x.key.size() + value.value.size();
   auto answered = [this, key = x.key, &step, number = read_](const std::vector<resp_reply>& replies) {
-    done_ = number;
     for (const auto& reply : replies)
       if (reply.is_error())
         return refused(step, key, without_code(reply.text));
+    done_ = number;
     ++(replies.front().what == resp_reply::kind::nil ? kept_ : restored_);
   };
   if (!collections_.break_off())

@@ -13,6 +13,11 @@
 
 namespace crema::cli {
 
+/// Pruning drops the keys that had expired when the bucket was read, and must not change what --skip means.
+inline bool counts_for_skip(const saved_key& x, const saved_bucket& bucket) {
+  return !x.has_expired_by(bucket.feed_ms);
+}
+
 class key_restorer {
 public:
   key_restorer(const restore_options& o, pipeline& nodes, room_check& room, failures& failed_ones)
@@ -45,7 +50,7 @@ private:
   uint64_t read_ = 0; // Keys of the backup, from the first on.
   uint64_t done_ = 0; // So many of them need not be restored again.
   uint64_t restored_ = 0, expired_ = 0, kept_ = 0, bytes_ = 0;
-  uint64_t skip_max_ = UINT64_MAX; // The number of keys before the first one that found no room.
+  uint64_t skip_max_ = UINT64_MAX; // The number of keys before the first one that was refused or found no room.
 };
 
 } // namespace crema::cli

@@ -64,6 +64,7 @@ saved_bucket bucket_in(const json& tree) {
   x.whole = flag_in(tree, "whole");
   x.in_import = flag_in(tree, "in_import");
   x.feed = config::texts_in(tree, "feed");
+  x.feed_ms = number_in(tree, "feed_ms");
   x.is_estimated = flag_in(tree, "estimated");
   if (const auto& bases = config::field_in(tree, "patch_bases"); bases.is_object())
     for (const auto& [id, size] : bases.items())
@@ -217,6 +218,8 @@ std::string to_text(const backup_point& x) {
       buckets.back()["partitions"] = b.partitions;
     if (!b.feed.empty())
       buckets.back()["feed"] = b.feed;
+    if (b.feed_ms != 0)
+      buckets.back()["feed_ms"] = b.feed_ms;
     if (!b.bases.bytes.empty())
       buckets.back()["patch_bases"] = b.bases.bytes;
     if (b.is_estimated)

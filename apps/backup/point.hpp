@@ -45,6 +45,7 @@ struct saved_bucket {
   std::vector<std::string> feed{};
   bool is_estimated = false; ///< `keys` is the cluster's estimate.
   patch_bases bases{};       ///< Only a crdt bucket with a change feed has any.
+  uint64_t feed_ms = 0;      ///< The cluster's time when the run read the feed of a leaderless bucket. 0: it has not.
 
   /// True if a key that the backup lacks may have existed when it began.
   bool may_lack_keys() const { return missing > 0 || !covered.is_whole(); }

@@ -8,13 +8,6 @@ namespace crema::cli {
 
 namespace {
 
-/// The feed of a leaderless bucket does not tell when keys expire, so they are dropped here.
-bool has_expired_by(const saved_key& x, uint64_t ms) {
-  auto is_over = [ms](uint64_t expires_at) { return expires_at != 0 && expires_at <= ms; };
-  return x.part ? x.begins_key() && x.ends_key() && is_over(x.part->expires_at)
-                : !x.values.empty() && all_of(x.values, [&](const auto& value) { return is_over(value.expires_at); });
-}
-
 result<void> join_chain(archive& backups, const backup_point& point, uint64_t base, saved_bucket& bucket) {
   auto chain = backups.chain_of(point, bucket.name(), base);
   if (chain.empty())
@@ -25,12 +18,12 @@ result<void> join_chain(archive& backups, const backup_point& point, uint64_t ba
   // No bucket has a + in its name.
   part_writer out{backups.target(), folder_of(point.number) + "/" + bucket.name() + (is_whole ? "+all" : "+since"),
                   is_whole};
-  auto drops_expired = is_whole && !bucket.has_pages && !bucket.feed.empty();
+  auto drops_expired = is_whole && bucket.feed_ms != 0; // The feed of a leaderless bucket does not tell of expiries.
   while (auto x = all.next()) {
     if (interrupted())
       return fail("interrupted");
     auto is_base = x->part && bucket.bases.has(x->key, x->part->type); // A later backup may have its renewal.
-    if (drops_expired && !is_base && has_expired_by(*x, point.begun_ms))
+    if (drops_expired && !is_base && x->has_expired_by(bucket.feed_ms))
       continue;
     if (!out.write(*x) || (out.is_long() && !out.finish()))
       return fail(out.error());

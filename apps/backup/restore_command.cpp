@@ -81,7 +81,10 @@ void add_restore_command(CLI::App& app, action& chosen) {
   command->add_flag("--yes", options->yes, "With --exact: do not ask")->needs("--exact");
   command->add_flag("--json", options->json, "Print the outcome as one line of JSON");
   command->add_flag("--dry-run", options->dry_run, "Check everything, say what would be done, and do nothing");
-  command->add_option("--skip", options->skip, "Leave out so many keys, as a restore that ended early has said");
+  command
+      ->add_option("--skip", options->skip,
+                   "Continue a restore that ended early: leave out so many keys, as it has said")
+      ->each([options](const std::string&) { options->is_resumed = true; });
   command->footer(
       "Buckets that the cluster lacks are created. Nothing is changed if a file is damaged, a bucket has keys "
       "already,\nor the keys have no room.\nExamples:\n  crema restore /backups/shop --address 10.0.0.1:6401\n"

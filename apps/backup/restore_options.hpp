@@ -20,6 +20,7 @@ struct restore_options : transfer_options {
   bool exact = false, yes = false;
   bool json = false;
   uint64_t skip = 0;
+  bool is_resumed = false; ///< --skip was given, so the buckets may have the keys of the earlier run.
 
   bool replaces() const { return overwrite || exact; }
 };

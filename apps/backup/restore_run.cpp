@@ -4,6 +4,7 @@
 #include "apps/backup/moment.hpp"
 #include "apps/backup/point_choice.hpp"
 #include "apps/backup/users.hpp"
+#include "apps/client/redis_url.hpp"
 #include "apps/ctl/shard_command.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
@@ -19,6 +20,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <ranges>
 
 #include <unistd.h>
 
@@ -54,6 +56,8 @@ restore_run::restore_run(const restore_options& o, archive& backups)
 int restore_run::run() {
   if (!prepare())
     return failures_.tell();
+  if (!db_of_url_or("").empty() && o_.into.empty())
+    std::cerr << "warning: the db in the URL has no effect on a restore; --bucket and --into choose buckets\n";
   tell_plan();
   tell_marks();
   if (o_.dry_run) {
@@ -116,9 +120,8 @@ bool restore_run::stop(std::string why) {
   continuation_ = "crema restore " + shell_word(o_.directory) + fmt::format(" --at {}", point_->number);
   if (!o_.into.empty())
     continuation_ += " --into " + shell_word(o_.into);
-  continuation_ +=
-      fmt::format("{}{}{} --skip {}", same_options(o_), o_.missing || o_.exact ? mode_option(o_) : " --overwrite",
-                  o_.writers_stopped ? " --writers-stopped" : "", keys_.done());
+  continuation_ += fmt::format("{}{}{}{} --skip {}", same_options(o_), mode_option(o_), o_.yes ? " --yes" : "",
+                               o_.writers_stopped ? " --writers-stopped" : "", keys_.done());
   return refuse(std::move(why));
 }
 
@@ -148,9 +151,15 @@ bool restore_run::prepare() {
   plan_ = plan_restore(*point_, topology->tree, *status, {o_.bucket, o_.into, dbs_in_rules(nodes_, *point_)});
   for (const auto& refusal : plan_.refusals)
     refuse(refusal);
+  if (!o_.bucket.empty() && point_->find_bucket(o_.bucket) == nullptr)
+    for (const auto& x : archive_.points() | std::views::reverse)
+      if (x.complete && x.find_bucket(o_.bucket) != nullptr)
+        return refuse(fmt::format("the newest backup with that bucket is {0} (allowed: --at {0})", x.number));
   if (!plan_.refusals.empty())
     return false;
-  auto may_write = o_.missing ? can_fill_in() : o_.exact ? can_make_exact(*status) : o_.overwrite || are_empty();
+  auto may_write = o_.missing ? can_fill_in()
+                   : o_.exact ? can_make_exact(*status)
+                              : o_.overwrite || o_.is_resumed || are_empty();
   return may_write && has_room();
 }
 
@@ -274,7 +283,7 @@ result<void> restore_run::expect_keys(const restore_step& step, uint64_t& read) 
   while (auto x = saved.next()) {
     if (interrupted())
       return fail("interrupted");
-    read += x->begins_key() ? 1 : 0;
+    read += x->begins_key() && counts_for_skip(*x, *step.saved) ? 1 : 0;
     auto key = as_incoming(*x);
     if (read > o_.skip)
       CREMA_CHECK(room_.expect(step.into, key));
@@ -401,11 +410,11 @@ bool restore_run::write_keys() {
     if (room_.may_have_evicted(step.into))
       std::cerr << fmt::format(
           "bucket {} is full, so its restored keys without expiry may have evicted keys with one\n", step.into);
-  set_budgets();
   if (!untouched.empty())
     failures_.add("no key is restored yet in these buckets: " + joined(untouched, ", "));
   if (!written)
     return stop(written.error().text);
+  set_budgets();
   shown.end("restored", keys_.restored(), keys_.bytes());
   if (keys_.expired() > 0 && !o_.quiet)
     std::cerr << fmt::format("{} keys have expired since the backup, and were left out\n", keys_.expired());
@@ -417,15 +426,16 @@ bool restore_run::write_keys() {
 /// A new bucket gets its budget after its keys. A full one is a little above its budget, and would refuse the last
 /// ones.
 void restore_run::set_budgets() {
+  auto has_created = o_.is_resumed && !o_.replaces() && !o_.missing; // The first run found no keys in the buckets.
   auto changes = nlohmann::json::array();
   for (const auto& step : plan_.steps)
-    if (auto bytes = number_in(step.create, "maxmemory"); bytes > 0)
+    if (auto bytes = std::max(number_in(step.create, "maxmemory"), has_created ? step.absent_budget : 0); bytes > 0)
       changes.push_back({{"set-bucket", {{"name", step.into}, {"maxmemory", bytes}}}});
   if (!change_buckets(changes))
     failures_.add("maxmemory was not restored: set it with `crema ctl bucket set`");
   // A killed restore leaves such a bucket, but so may an operator, whose keys a budget would evict.
   for (const auto& step : plan_.steps)
-    if (step.absent_budget > 0)
+    if (step.absent_budget > 0 && !has_created)
       std::cerr << fmt::format("warning: bucket {0} has no budget here; to give it that of the backup: crema ctl "
                                "bucket set {0} maxmemory={1} maxmemory_policy={2}\n",
                                step.into, step.absent_budget, text_in(step.saved->settings, "maxmemory_policy"));

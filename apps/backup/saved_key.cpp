@@ -26,6 +26,12 @@ bool get_saved(const nlohmann::json& object, std::vector<saved_value>& values) {
 
 } // namespace
 
+bool saved_key::has_expired_by(uint64_t ms) const {
+  auto is_over = [ms](uint64_t expires_at) { return expires_at != 0 && expires_at <= ms; };
+  return part ? begins_key() && ends_key() && is_over(part->expires_at)
+              : !values.empty() && std::ranges::all_of(values, is_over, &saved_value::expires_at);
+}
+
 std::string to_line(const saved_key& x) {
   nlohmann::ordered_json line;
   gateway::http::put_bytes(line, "key", x.key);

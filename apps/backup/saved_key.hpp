@@ -42,6 +42,8 @@ struct saved_key {
   bool gone() const { return version.empty(); }
   bool begins_key() const { return !part || part->number == 1; }
   bool ends_key() const { return !part || part->last; }
+  /// Always false for a collection in several parts.
+  bool has_expired_by(uint64_t ms) const;
 };
 
 std::string to_line(const saved_key& x);

@@ -106,6 +106,7 @@ public:
 
 private:
   void fail(uint64_t number, const std::string& why) {
+    skip_max_ = std::min(skip_max_, done_);
     failures_.add(fmt::format("{} {}: {}", reader_.unit(), number, why));
   }
 
@@ -263,9 +264,9 @@ private:
       return false;
     }
     auto answered = [this, number](const std::vector<resp_reply>& replies) {
-      done_ = number;
       if (replies.front().is_error())
         fail(number, without_code(replies.front().text));
+      done_ = number;
     };
     auto command = x.what == record::kind::flush ? command_words{"FLUSHDB"} : command_words{"DEL", x.key};
     return collections_.break_off() && nodes_.select(nodes_.find_bucket(bucket_name_of(x))->name) &&
@@ -309,10 +310,10 @@ private:
     if (x.values.size() > 1 && !bucket->siblings)
       ++lost_siblings_[bucket->name];
     auto answered = [this, number, has_expired](const std::vector<resp_reply>& replies) {
-      done_ = number;
       for (const auto& reply : replies)
         if (reply.is_error())
           return fail(number, without_code(reply.text));
+      done_ = number;
       keys_ += has_expired ? 0 : 1;
     };
     // As in Redis, a SET whose expiry has passed still replaces the value of an earlier command.
@@ -356,7 +357,7 @@ private:
   bool follows_ = false; ///< The input is of `crema dump --follow`, so an expired key replaces any earlier one.
   uint64_t keys_ = 0, expired_ = 0, checked_ = 0; ///< The last one is `done_` at the last checkpoint.
   uint64_t done_;                  ///< Lines or commands, from the first on, that need not be loaded again.
-  uint64_t skip_max_ = UINT64_MAX; ///< A line or command before the first key that found no room.
+  uint64_t skip_max_ = UINT64_MAX; ///< A line or command before the first key that failed or found no room.
 };
 
 int load_file(const load_options& options) {

@@ -134,9 +134,9 @@ result<void> local_target::lock(use what) {
                                 std::to_string(*other_writer_) + " (allowed: one at a time)");
   is_announced_ = is_announced;
   if (!wait_for_flock(lock_.get(), what == use::write && !is_announced ? LOCK_EX : LOCK_SH, std::chrono::seconds{30}))
-    return fail(errc::busy,
-                directory_ + " is in use by a run that removes old backups, or by an older release (allowed: when that "
-                             "has ended)");
+    return fail(errc::busy, directory_ +
+                                " is in use by a run that removes old backups, or by an older release, or is the "
+                                "directory of a running node (allowed: when that has ended, or another directory)");
   return {};
 }
 
