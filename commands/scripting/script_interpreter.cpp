@@ -126,6 +126,12 @@ void script_interpreter::recover() {
   context_.forget_stop();
 }
 
+void script_interpreter::reset_libraries(uint64_t generation) {
+  if (std::exchange(generation_, generation) != generation)
+    for (const auto& [code, reference] : std::exchange(functions_, {}))
+      luaL_unref(lua_.get(), LUA_REGISTRYINDEX, reference);
+}
+
 bool script_interpreter::worn() const {
   return context_.worn || context_.stopped() || context_.heap_bytes() > idle_bytes_max ||
          scripts_.size() + libraries_.size() > compiled_max || compiled_bytes_ > compiled_bytes_max;
@@ -137,15 +143,20 @@ result<void> script_interpreter::push_script(const std::string& script, size_t b
   CREMA_CHECK(compile(std::string_view{script}.substr(begin), "@user_script",
                       "ERR Error compiling script (new function): ", runs_inline));
   remember(scripts_, script);
+  compiled_bytes_ += script.size();
   return {};
 }
 
 result<void> script_interpreter::push_registered_functions(const std::string& code, bool runs_inline) {
   auto* lua = lua_.get();
-  if (push_known(libraries_, code))
+  if (push_known(functions_, code))
     return {};
-  CREMA_CHECK(compile(std::string_view{code}.substr(std::min(code.find('\n'), code.size())), "@user_function",
-                      "ERR Error compiling function: ", runs_inline));
+  if (!push_known(libraries_, code)) {
+    CREMA_CHECK(compile(std::string_view{code}.substr(std::min(code.find('\n'), code.size())), "@user_function",
+                        "ERR Error compiling function: ", runs_inline));
+    remember(libraries_, code);
+    compiled_bytes_ += code.size();
+  }
   begin_registration(lua);
   auto has_run = call(0, runs_inline);
   end_registration(lua);
@@ -155,7 +166,7 @@ result<void> script_interpreter::push_registered_functions(const std::string& co
     return fail(in_one_line("ERR Error registering functions: " +
                             (lua_istable(lua, -1) ? text_of_field(lua, "err") : "ERR unknown error")));
   lua_pop(lua, 1);
-  remember(libraries_, code);
+  remember(functions_, code);
   return {};
 }
 
@@ -171,7 +182,6 @@ bool script_interpreter::push_known(const references& known, const std::string& 
 void script_interpreter::remember(references& known, const std::string& text) {
   lua_pushvalue(lua_.get(), -1);
   known.emplace(text, luaL_ref(lua_.get(), LUA_REGISTRYINDEX));
-  compiled_bytes_ += text.size();
 }
 
 result<void> script_interpreter::compile(std::string_view source, const char* name, const char* error_prefix,

@@ -44,6 +44,12 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool r
   auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after a failure.
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
+  if (!function.empty()) {
+    ++function_calls_;
+    interpreter->reset_libraries(generation_);
+    if (keys.options().script_goes_on != nullptr) // It may see guessed values.
+      reset_libraries();
+  }
   script_keys seen{keys, read_only || !header.writes, is_client_command_, ask_node_};
   seen.deny(std::move(denied));
   if (header.allows_oom)

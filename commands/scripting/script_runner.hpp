@@ -41,8 +41,13 @@ public:
   bool is_slow(std::string_view script) const;
   bool has_slow() const { return !slow_.empty(); }
 
+  uint64_t function_calls() const { return function_calls_; }
+  /// Gives all libraries new local variables. The old ones may hold what a function saw in a run that did not count.
+  void reset_libraries() { ++generation_; }
+
 private:
   limits limits_;
+  uint64_t function_calls_ = 0, generation_ = 0;
   script_log log_;
   script_name_check is_client_command_;
   script_node_commands ask_node_;

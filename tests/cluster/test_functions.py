@@ -42,6 +42,18 @@ class Functions(ClusterCase):
     def wait_for_count(self, node, count):
         wait_until(lambda: node.ask("FCALL", "add", 1, "k", 0) == count, 30 * SLOWNESS, f"{node.name} calls the function")
 
+    def test_a_library_keeps_nothing_from_a_run_on_guessed_values(self):
+        node = self.nodes["n1"]
+        self.assertEqual(node.ctl("bucket", "create", "spread", "db=2", "mode=strong").returncode, 0)
+        wait_until(lambda: node.ask("SET", "fee", 25, db=2) == "OK", 20 * SLOWNESS, "the bucket serves")
+        body = """local fee
+            redis.register_function('bill', function(keys)
+                fee = fee or tonumber(redis.call('GET', 'fee')) or 0
+                return redis.call('INCRBY', keys[1], fee)
+            end)"""
+        self.assertEqual(node.ask("FUNCTION", "LOAD", library(body)), b"other")
+        self.assertEqual([node.ask("FCALL", "bill", 1, f"bill:{i}", db=2) for i in range(20)], [25] * 20)
+
     def test_a_library_reaches_all_nodes_and_survives_a_failover_and_a_restart(self):
         self.assertEqual(self.nodes["n1"].ask("FUNCTION", "LOAD", COUNTER, db=1), b"counter")
         self.assert_error(self.nodes["n1"].ask("FCALL", "add", 1, "k", 1, db=1), "ERR", "strong bucket")

@@ -30,6 +30,18 @@ void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protoco
   objects.prefetch(keys);
 }
 
+/// Undoes what functions have stored in their libraries' variables, unless their request has run to its end.
+struct library_guard {
+  script_runner& scripts;
+  uint64_t calls_before = scripts.function_calls();
+  bool is_kept = false;
+
+  ~library_guard() {
+    if (!is_kept && scripts.function_calls() != calls_before)
+      scripts.reset_libraries();
+  }
+};
+
 /// @returns the size of the request with the text of its scripts; nothing if this node lacks one.
 std::optional<size_t> resolve_scripts(protocol::strong::request& what, const replica_op& op, const node_env& env) {
   auto* gateway = env.shared->gateway.load();
@@ -271,7 +283,9 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   auto& primary = *x.primary();
   held_.wake(x); // Even a request that is given up may have removed an expired key.
   auto writes = primary.writes();
+  library_guard libraries{scripts_};
   auto reason = primary.try_run(command, wall_time_of(context_.env()), now, budget);
+  libraries.is_kept = !reason;
   auto changed = !reason && primary.writes() != writes; // Others may have written during a pause.
   if (changed) {
     x.follow_budget(context_.env());
