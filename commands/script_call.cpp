@@ -1,7 +1,10 @@
 #include "commands/script_call.hpp"
 
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "commands/table.hpp"
+
+#include <fmt/format.h>
 
 #include <array>
 
@@ -14,6 +17,26 @@ constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro",
                                                        "kv.named_ro", "kv.eval", "kv.eval_ro"};
 
 } // namespace
+
+std::string entry_of_pattern(std::string_view pattern) {
+  std::string entry{script_call::pattern_mark};
+  for (auto c : pattern)
+    entry += fmt::format("{:02x}", static_cast<uint8_t>(c));
+  return entry;
+}
+
+std::optional<std::string> pattern_in(std::string_view entry) {
+  if (!entry.starts_with(script_call::pattern_mark))
+    return std::nullopt;
+  std::string pattern;
+  for (size_t i = 1; i < entry.size(); i += 2) {
+    auto byte = protocol::parse_whole<uint8_t>(entry.substr(i, 2), 16);
+    if (!byte)
+      return std::nullopt;
+    pattern += static_cast<char>(*byte);
+  }
+  return pattern;
+}
 
 std::string name_of(const script_call& x) {
   std::string name{script_names[2 * static_cast<size_t>(x.keys) + (x.read_only ? 1 : 0)]};

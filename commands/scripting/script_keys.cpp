@@ -1,5 +1,6 @@
 #include "commands/scripting/script_keys.hpp"
 
+#include "base/glob.hpp"
 #include "commands/pops.hpp"
 #include "commands/redis_version.hpp"
 #include "commands/script_call.hpp"
@@ -18,7 +19,7 @@ namespace {
 
 constexpr size_t message_overhead_bytes = 400;
 constexpr std::string_view denied =
-    "NOPERM No permissions to access a key: this user may not use all keys, so the script must declare it in KEYS";
+    "NOPERM No permissions to access a key: the script must declare it in KEYS, unless its user may read and write it";
 
 commands::keyspace_options options_of_script(commands::keyspace& all) {
   commands::keyspace_options options{all.options().collections, all.options().events, all.random_below(UINT64_MAX),
@@ -81,6 +82,18 @@ reply script_keys::run(const arguments& args) {
     has_flushed_ = has_flushed_ || (command->run.as_listing != nullptr && answer.what != reply::kind::error);
   }
   return answer;
+}
+
+void script_keys::allow_only(std::set<std::string> keys) {
+  allowed_ = std::move(keys);
+  for (const auto& x : denied_)
+    if (auto pattern = commands::pattern_in(x))
+      patterns_.push_back(std::move(*pattern));
+}
+
+bool script_keys::is_allowed(const std::string& key) const {
+  return !allowed_ || allowed_->contains(key) ||
+         any_of(patterns_, [&](const std::string& x) { return protocol::glob_matches(x, key, all_.meter()); });
 }
 
 bool script_keys::is_disabled(std::string_view command) const {

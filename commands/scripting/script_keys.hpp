@@ -22,8 +22,8 @@ public:
               const script_node_commands& ask_node);
   ~script_keys() override;
 
-  /// All other keys are refused.
-  void allow_only(std::set<std::string> keys) { allowed_ = std::move(keys); }
+  /// All other keys are refused, unless they match a pattern among the entries that deny() has got.
+  void allow_only(std::set<std::string> keys);
   /// These commands are refused.
   void deny(std::vector<std::string> commands) { denied_ = std::move(commands); }
   /// KEYS, FLUSHDB and their like are refused.
@@ -72,7 +72,7 @@ private:
   result<void> check_pubsub(const commands::arguments& args) const;
   bool is_disabled(std::string_view command) const;
   result<void> check_not_denied(std::string_view command) const;
-  bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->contains(key); }
+  bool is_allowed(const std::string& key) const;
 
   commands::keyspace& all_;
   commands::keyspace changes_;
@@ -81,7 +81,7 @@ private:
   const script_node_commands& ask_node_;
   bool all_refused_ = false, all_wanted_ = false, has_flushed_ = false;
   std::optional<std::set<std::string>> allowed_;
-  std::vector<std::string> denied_;
+  std::vector<std::string> denied_, patterns_;
   std::vector<commands::reply> published_; // Channel and text in turns.
   size_t published_bytes_ = 0;
   commands::script_pops pops_;

@@ -38,6 +38,15 @@ bool has_released_commands(const selector& x) {
   return allows_all(x, needed);
 }
 
+/// Further patterns would make each call large, so their keys have to be declared.
+void add_patterns(const selector& x, commands::script_call& rights) {
+  constexpr size_t bytes_max = 2048;
+  size_t bytes = 0;
+  for (const auto& pattern : x.keys)
+    if (pattern.reads && pattern.writes && (bytes += pattern.text.size()) <= bytes_max)
+      rights.denied.push_back(commands::entry_of_pattern(pattern.text));
+}
+
 bool selects_allowed_db(const selector& x, const command& spec, const arguments& args) {
   return spec.name == "select" && args.size() == 2 &&
          std::any_of(x.dbs.begin(), x.dbs.end(), [&args](const auto& db) { return iequals(args[1], db); });
@@ -171,7 +180,7 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
   if (who.may_do_everything())
     return rights;
   std::vector<const selector*> limiting;
-  const selector* admitting = nullptr; // The first one.
+  const selector* admitting = nullptr; // The first one, or the first with all released commands.
   auto admitted_fully = false, names_any_key = false, lists_keys = false;
   for (const auto& x : who.selectors) {
     auto is_full = has_released_commands(x);
@@ -182,8 +191,8 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
     lists_keys = lists_keys || (is_wide && allows_all(x, listings));
     if (judge(x, spec, args, bucket).why != denial::none)
       continue;
+    admitting = admitting == nullptr || (is_full && !admitted_fully) ? &x : admitting;
     admitted_fully = admitted_fully || is_full;
-    admitting = admitting == nullptr ? &x : admitting;
   }
   if (!admitted_fully && admitting != nullptr)
     limiting = {admitting};
@@ -194,6 +203,8 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
     if (std::any_of(limiting.begin(), limiting.end(), denies))
       rights.denied.emplace_back(c->name);
   }
+  if (rights.keys == reach::declared && contains(limiting, admitting))
+    add_patterns(*admitting, rights);
   return rights;
 }
 
