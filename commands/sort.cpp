@@ -64,12 +64,18 @@ std::optional<std::string> look_up_pattern(keyspace& keys, std::string_view patt
   auto key = std::string{pattern.substr(0, has_field ? arrow : pattern.size())}.replace(star, 1, element);
   if (key.empty() || key.size() > key_bytes_max)
     return std::nullopt;
-  if (has_field) {
-    auto hash = collection::open(keys, key, value_type::hash);
-    return hash ? find_field(*hash, pattern.substr(arrow + 2)) : std::nullopt;
+  std::optional<std::string> value;
+  if (!has_field) {
+    if (const auto* found = keys.find_string(key).value_or(nullptr))
+      value = found->value;
+  } else if (auto hash = collection::open(keys, key, value_type::hash)) {
+    value = find_field(*hash, pattern.substr(arrow + 2));
   }
-  const auto* found = keys.find_string(key).value_or(nullptr);
-  return found != nullptr ? std::optional{found->value} : std::nullopt;
+  if (auto* uses = keys.options().uses; uses != nullptr && value) { // For eviction, this counts as a GET.
+    arguments get{"get", std::move(key)};
+    uses->on_command(*data_commands().find_for(get), get, keys);
+  }
+  return value;
 }
 
 struct sorted_element {

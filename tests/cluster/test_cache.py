@@ -89,6 +89,15 @@ class Eviction(CacheCase):
                 if policy == "volatile-ttl":
                     self.assertGreater(present(client, "late", 300), present(client, "soon", 300))
 
+    def test_keys_that_sort_reads_by_pattern_count_as_used(self):
+        client = self.connect(self.cluster(1, buckets=[cache()])["n1"])
+        self.assertEqual(client.call("RPUSH", "ids", *range(20)), 20)
+        self.fill(client, "weight", 20)
+        for round_number in range(60):
+            self.fill(client, f"filler{round_number}:", 10)
+            self.assertEqual(len(client.call("SORT", "ids", "BY", "weight*", "ALPHA")), 20)
+        self.assertGreaterEqual(present(client, "weight", 20), 15)
+
     def test_overwriting_a_large_value_evicts_nothing(self):
         client = self.connect(self.cluster(1, buckets=[cache()])["n1"])
         self.fill(client, "small", 80)
