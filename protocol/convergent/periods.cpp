@@ -86,6 +86,17 @@ bool periods::keep_visible(slot_content& content, uint64_t now_ms) const {
   return content.keep_items([this, now_ms](const auto& x) { return end_of(x) > now_ms; });
 }
 
+expiry_ms first_deadline_in(std::string_view object) {
+  auto first = never;
+  slot_content content;
+  for (slot_reader in{object}; in.more() && in.slot().name.kind == slot_kind::expiry; in.next()) {
+    in.decode(content);
+    for (const auto& x : content.cells)
+      first = std::min(first, or_never(deadline_in(x)));
+  }
+  return first;
+}
+
 removable_ends::removable_ends(const periods& known, uint64_t now_ms, uint64_t horizon_ms) : horizon_ms_(horizon_ms) {
   for (const auto& p : known.all())
     if (p.ends.deadline <= now_ms) {

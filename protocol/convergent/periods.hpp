@@ -47,6 +47,9 @@ private:
   std::vector<period> all_;
 };
 
+/// The earliest deadline among the expiry cells, including those that other cells override.
+expiry_ms first_deadline_in(std::string_view object);
+
 /// The deadlines whose items and periods a dot source removes (rules E4 and E5).
 class removable_ends {
 public:

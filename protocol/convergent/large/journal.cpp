@@ -6,7 +6,7 @@ namespace crema::protocol::convergent {
 
 namespace {
 
-constexpr unsigned key_wide_flag = 1, expiry_flag = 2;
+constexpr unsigned key_wide_flag = 1, expiry_flag = 2, deadline_flag = 4;
 
 /// Reads a clock, and returns those of its dots that are wanted.
 dot_clock read_wanted(byte_reader& in, const dot_clock& wanted) {
@@ -28,7 +28,13 @@ void add_to_journal(large_head& head, row_changes& rows, const journal_entry& x,
   highest.join(clock.gaps());
   highest.encode(out);
   x.dots.encode(out);
-  out.u8(static_cast<uint8_t>((x.is_key_wide ? key_wide_flag : 0) | (x.follows_expiry ? expiry_flag : 0)));
+  out.u8(static_cast<uint8_t>((x.is_key_wide ? key_wide_flag : 0) | (x.follows_expiry ? expiry_flag : 0) |
+                              (x.first_deadline ? deadline_flag : 0)));
+  if (x.first_deadline) {
+    std::string deadline;
+    byte_writer{deadline}.varint(*x.first_deadline);
+    out.bytes(deadline);
+  }
   for (const auto& name : x.names)
     out.bytes(name);
   head.journal_bytes += row.size();
@@ -56,6 +62,8 @@ std::optional<journal_entry> read_journal(const large_head& head, const row_chan
       unsigned flags = in.u8();
       all.is_key_wide |= (flags & key_wide_flag) != 0;
       all.follows_expiry |= (flags & expiry_flag) != 0;
+      if ((flags & deadline_flag) != 0)
+        all.first_deadline = std::min(all.first_deadline.value_or(UINT64_MAX), byte_reader{in.bytes()}.varint());
       for (; in.ok() && in.left() > 0; pacing::charge(300))
         all.names.emplace(in.bytes());
     }
@@ -72,7 +80,10 @@ dot_clock writes_beside(const large_head& head, const row_scanner& scan, const k
     byte_reader in{row};
     read_wanted(in, {});
     auto dots = dot_clock::decode(in);
-    auto is_beside = (in.u8() & key_wide_flag) == 0;
+    unsigned flags = in.u8();
+    if ((flags & deadline_flag) != 0)
+      in.bytes();
+    auto is_beside = (flags & key_wide_flag) == 0;
     while (is_beside && in.ok() && in.left() > 0)
       is_beside = !slots.contains(in.bytes());
     if (dots && is_beside && in.ok())

@@ -3,7 +3,8 @@
 //
 //   entry  clock: the highest dots of the vnode before it | clock: its dots | u8 flags | bytes slot name ...
 //
-// The flag 1 stands for is_key_wide, and 2 for follows_expiry. Release 0.5 takes either for the first.
+// The flag 1 stands for is_key_wide, and 2 for follows_expiry. With 4, the first name is a varint: first_deadline.
+// Release 0.5 takes each of them for the first.
 #pragma once
 
 #include "base/key_ranges.hpp"
@@ -22,6 +23,9 @@ struct journal_entry {
   slot_names names{};
   bool is_key_wide = false;    ///< The writes may have removed cells of other slots, which this replica never had.
   bool follows_expiry = false; ///< The other members were not visible any more, or have become hidden by the writes.
+  /// Set if the writes have changed the expiry: the earliest deadline that the key had before. Another replica may have
+  /// got them only after that time.
+  std::optional<uint64_t> first_deadline{};
 };
 
 /// @param clock the vnode's, before these writes.

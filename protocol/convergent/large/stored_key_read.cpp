@@ -112,6 +112,9 @@ std::optional<std::set<std::string>> stored_key::members_changed_by(const dot_cl
   auto found = read_journal(*head_, rows_, writes);
   if (!found || found->is_key_wide || found->follows_expiry || found->dots != writes)
     return std::nullopt;
+  // The reader may have its state from a replica at which the members had expired, because the renewal came late.
+  if (found->first_deadline && std::min(*found->first_deadline, first_deadline_in(record_)) <= where_.now_ms)
+    return std::nullopt;
   std::set<std::string> members;
   for (const auto& name : found->names)
     members.emplace(slot_name::decode(name).member);

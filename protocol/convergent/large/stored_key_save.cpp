@@ -69,6 +69,8 @@ void stored_key::save(std::string object, const dot_clock& writes, const dot_clo
   auto changes_max = changes_min() * (extent_ == extent::everything ? 1 : 8);
   slot_changes changes;
   auto is_well_formed = visit_pairs(loaded_, object, [&](const encoded_slot& before, const encoded_slot& after) {
+    if (after.name.kind == slot_kind::expiry && before.live != after.live)
+      entry_.first_deadline = first_deadline_in(record_);
     if (!after.name.is_member() || changes.size() > changes_max)
       return;
     if (!is_unchanged(before, after))

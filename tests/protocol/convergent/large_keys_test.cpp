@@ -68,6 +68,17 @@ TEST(LargeKeys, TheJournalNamesTheChangedMembersUnlessTheOthersHaveExpired) {
   EXPECT_EQ(members_of({"sadd later"}), std::nullopt);
 }
 
+TEST(LargeKeys, TheJournalNamesNoMembersForARenewalThatAnotherOwnerMayHaveGotLate) {
+  vnode_cluster c;
+  for (const auto& line : {"sadd" + numbers(3000), std::string{"expire 50"}, std::string{"expire 500"}})
+    c.call(line, {0});
+  dot_clock renewal;
+  renewal.add(c.history.back().id);
+  EXPECT_EQ(c.open(0).members_changed_by(renewal), std::set<std::string>{});
+  c.now_ms += 60'000;
+  EXPECT_EQ(c.open(0).members_changed_by(renewal), std::nullopt);
+}
+
 TEST(LargeKeys, PfaddSendsOnlyItsRegistersAndFoldsItsCells) {
   vnode_cluster c, at_once;
   auto elements = numbers(5000);
