@@ -52,6 +52,8 @@ void required_name(object_reader& reader, const char* field, std::string& target
 
 protocol::new_node read_node(const json& value, const std::string& path, problems& found) {
   protocol::new_node node;
+  if (!value.contains("host"))
+    node.weight = 0;
   if (!value.is_object()) { // Then it is the name of one that waits to join.
     node.name = read_name(value, path, found);
     return node;

@@ -99,6 +99,8 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
       node.group = named.group;
     if (!named.zone.empty())
       node.zone = named.zone;
+    if (named.weight != 0)
+      node.weight = named.weight;
   };
   for (auto& change : changes) {
     if (auto* join = std::get_if<protocol::join_node>(&change))
@@ -145,6 +147,13 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
       plan.warnings.push_back(plan.after.find(node)->name +
                               " has lost keys to damage: a partition that lacks them does not move until they are "
                               "repaired or salvaged (see incidents in `crema ctl status`)");
+  stalling.merge(protocol::absent_former_owners(plan.after, hindered.absent));
+  for (const auto& m : plan.after.members)
+    if (const auto* before = st.ring().find(m.id); m.state == protocol::member_state::gone && before != nullptr &&
+                                                   before->state != m.state &&
+                                                   (m.id == st.env->self || st.peers.contains(m.id)))
+      plan.warnings.push_back(fmt::format(
+          "{0} is running, but is given up without handing over its data. `leave {0}` hands it over", m.name));
   for (auto node : hindered.absent) {
     const auto& m = *plan.after.find(node);
     if (m.state == protocol::member_state::leaving)

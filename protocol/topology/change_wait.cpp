@@ -33,6 +33,20 @@ public:
     return found_.what.empty() ? std::nullopt : std::optional{std::move(found_)};
   }
 
+  /// The present owners of a joint change that are away, and without which it cannot settle (R5).
+  std::set<node_id> owners_needed_to_settle(const std::function<bool(node_id)>& is_away) const {
+    auto is_missed = [&](node_id x) { return is_away(x) && !is_gone(x); };
+    std::set<node_id> missed;
+    for_each_leaderless([&](const bucket& b, partition_id partition) {
+      auto owners = now_.owners_of(partition, b);
+      if (!now_.also_written(partition, b).empty() &&
+          !overlaps_quorums(now_, b, b.present(), quorum_kind::read, owners,
+                            [&](node_id x) { return is_missed(x) ? witness::absent : witness::full; }))
+        std::ranges::copy_if(owners, std::inserter(missed, missed.end()), is_missed);
+    });
+    return missed;
+  }
+
 private:
   node_progress progress_of(node_id node) const { return value_or(state_.progress, node, {}); }
   bool is_gone(node_id node) const {
@@ -169,15 +183,11 @@ private:
     if (has_change_of_operator(now_))
       return;
     auto is_away = [this](node_id x) { return !is_gone(x) && (is_absent(x) || state_.may_be_vacated.contains(x)); };
-    std::set<node_id> missed;
+    auto missed = owners_needed_to_settle(is_away);
     for_each_leaderless([&](const bucket& b, partition_id partition) {
-      auto owners = now_.owners_of(partition, b), next = now_.also_written(partition, b);
-      for (auto node : next)
+      for (auto node : now_.also_written(partition, b))
         if (is_away(node) && !now_.owns(node, partition, b))
           missed.insert(node);
-      if (!next.empty() && !overlaps_quorums(now_, b, b.present(), quorum_kind::read, owners,
-                                             [&](node_id x) { return is_away(x) ? witness::absent : witness::full; }))
-        std::copy_if(owners.begin(), owners.end(), std::inserter(missed, missed.end()), is_away);
     });
     need_all(missed);
     if (!missed.empty())
@@ -254,6 +264,12 @@ private:
 std::optional<change_wait> wait_of_change(const ring& now, const topology_state& state,
                                           const hindered_members& hindered) {
   return wait_finder{now, state, hindered}.run();
+}
+
+std::set<node_id> absent_former_owners(const ring& now, const std::set<node_id>& absent) {
+  if (!now.joint())
+    return {};
+  return wait_finder{now, {}, {}}.owners_needed_to_settle([&absent](node_id x) { return absent.contains(x); });
 }
 
 /// A sharding job writes to every partition of its target, and ends with a commit of its source.

@@ -32,6 +32,10 @@ struct change_wait {
 std::optional<change_wait> wait_of_change(const ring& now, const topology_state& state,
                                           const hindered_members& hindered = {});
 
+/// The absent members without which a joint change could complete, but not settle. Until it does, writes need their old
+/// quorums too, and no other change can begin.
+std::set<node_id> absent_former_owners(const ring& now, const std::set<node_id>& absent);
+
 /// The hindered members that stall this change or a sharding job.
 std::set<node_id> members_stalling_jobs(const ring& now, const topology_state& state, const hindered_members& hindered);
 

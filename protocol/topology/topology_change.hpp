@@ -33,7 +33,7 @@ struct new_node {
   std::string name, host;
   uint16_t peer_port = 0, resp_port = 0;
   std::string zone;
-  uint32_t weight = 1;
+  uint32_t weight = 1;    ///< 0 in a plan that gives the node without its host: the weight that the node asks for.
   uint64_t directory = 0; ///< The random id of its data directory.
   std::string group;      ///< With placement `groups`: one that there is, or a new one.
 };

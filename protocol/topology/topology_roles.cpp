@@ -97,7 +97,7 @@ size_t min_in_sync(const ring& ring, vnode_id vnode) {
 
 std::optional<ring> deal_roles(const ring& now) {
   roles_by_vnode roles;
-  auto dealt = false;
+  auto dealt = false, gives_up = false;
   for_each_strong(now, [&](vnode_id vnode) {
     auto known = now.roles.find(vnode);
     if (known == now.roles.end()) {
@@ -119,12 +119,14 @@ std::optional<ring> deal_roles(const ring& now) {
     auto unsure = x.deposed;
     unsure.insert(*left);
     x = strong::as_agreed(x, {0, 0, *left, {*left}, std::move(unsure)}, now.epoch + 1);
-    dealt = true;
+    dealt = gives_up = true;
   });
   if (!dealt && roles.size() == now.roles.size())
     return std::nullopt;
   auto next = now;
   next.roles = std::move(roles);
+  if (gives_up && now.joint() && !contains(now.job->changes, gave_up_partitions))
+    next.job->changes.emplace_back(gave_up_partitions);
   return as_next_epoch(now, std::move(next));
 }
 

@@ -28,6 +28,9 @@ size_t min_in_sync(const ring& ring, vnode_id vnode);
 
 /// The next epoch if partitions lack roles: of new buckets; and where everybody in sync was said to be gone for good.
 std::optional<ring> deal_roles(const ring& now);
+/// The entry that deal_roles() adds to topology_job::changes when it goes on without any replica that was in sync. The
+/// old replicas would have to follow the new primary, so the job cannot be cancelled any more.
+constexpr std::string_view gave_up_partitions = "give up strong partitions without a replica in sync";
 /// The next epoch with what primaries, or those that take over, propose; nothing: it is all outdated.
 std::optional<ring> with_roles(const ring& now, const roles_by_vnode& proposed);
 /// A node has lost its disk: whatever it was in sync with, it is not any more. If it was the only one, it stays, and

@@ -104,10 +104,17 @@ or_refused<ring> cancel_change(const ring& now, std::optional<uint64_t> job) {
     after.sharding.reset();
   if (!chosen.members)
     return as_next_epoch(now, std::move(after));
+  if (contains(now.job->changes, gave_up_partitions))
+    return refused{"cancel: the removal is final, because strong partitions have gone on without the removed nodes, "
+                   "which would lose their data on a return. Keep their data directories (allowed: a further plan)"};
   after.next.clear();
   after.job.reset();
-  for (auto& b : after.buckets)
+  for (auto& b : after.buckets) { // Its other settings have applied at once, and stay as far as they fit.
     b.other.reset();
+    b.min_in_sync = std::min(b.min_in_sync, b.n);
+    b.pr = std::min(b.pr, b.n);
+    b.pw = std::min(b.pw, b.n);
+  }
   after.members.clear();
   for (const auto& m : now.members) {
     if (m.state == member_state::joining && !has_role(now, m.id))

@@ -38,7 +38,7 @@ TEST(TopologyChanges, AJoiningNodeIsANameOrAllOfIt) {
   EXPECT_EQ(name.host, "");
   EXPECT_EQ(name.peer_port, 0);
   EXPECT_EQ(name.directory, 0U);
-  EXPECT_EQ(name.weight, 1U);
+  EXPECT_EQ(name.weight, 0U);
   auto all = only<protocol::join_node>(
                  R"([{"join": {"name": "n5", "host": "10.0.0.5", "peer_port": 7101, "resp_port": 6401, "zone": "east",
                      "weight": 3, "directory": "00fe12aB", "group": "left"}}])")

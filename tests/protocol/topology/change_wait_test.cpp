@@ -60,6 +60,28 @@ TEST_F(ChangeWait, AnAutomaticChangeStaysJointIfItCouldNotSettle) {
   EXPECT_EQ(waits_for(now, state), "to be heard by n3") << "it has its copy, and would serve nobody";
 }
 
+TEST_F(ChangeWait, APlanKnowsWithoutWhomItCannotSettle) {
+  EXPECT_EQ(absent_former_owners(now, {a, e}), nodes{});
+  now.buckets[0].set({3, 1, 3});
+  EXPECT_EQ(absent_former_owners(now, {a, e}), nodes{a});
+}
+
+TEST_F(ChangeWait, ARemovalIsFinalOnceAStrongPartitionHasGoneOnWithoutItsReplicas) {
+  make_strong({c});
+  now.buckets[0].in_one_partition = true;
+  now.job->members_before = now.members;
+  now.members[2].state = member_state::gone;
+  EXPECT_TRUE(std::holds_alternative<ring>(cancel_change(now)));
+  EXPECT_TRUE(std::holds_alternative<refused>(cancel_change(deal_roles(now).value())));
+}
+
+TEST_F(ChangeWait, ACancelLeavesNoSettingThatNeedsMoreCopies) {
+  make_strong({a, b, c});
+  now.buckets[0].other = quorums{5, 3, 3};
+  now.buckets[0].min_in_sync = 4;
+  EXPECT_EQ(std::get<ring>(cancel_change(now)).buckets[0].min_in_sync, 3U);
+}
+
 TEST_F(ChangeWait, ACopyNeedsEnoughOwnersWithoutDamage) {
   EXPECT_EQ(stalled_by({{}, {}, {}, {a, d}}), nodes{});
   EXPECT_EQ(stalled_by({{b}, {}, {}, {a, d}}), (nodes{a, b}));
