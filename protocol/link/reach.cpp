@@ -1,6 +1,7 @@
 #include "protocol/link/reach.hpp"
 
 #include "protocol/ring/quorum_demand.hpp"
+#include "protocol/topology/topology_progress.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
@@ -43,16 +44,21 @@ partition_reach reach_of(const ring& ring, const bucket& bucket, partition_id pa
   auto owners = ring.owners_of(partition, bucket);
   if (owners.empty())
     return {};
-  auto live = count_up(owners, up);
-  auto is_met = [&](const quorum_demand& x) {
+  auto is_met = [&](const quorum_demand& x, const std::vector<node_id>& nodes) {
     uint32_t local = 0;
-    for (size_t i = 0; i < owners.size() && local < x.zone.required; ++i)
-      local += !x.zone.is_remote(i) && up.contains(owners[i]) ? 1 : 0;
-    return up.size() >= x.required && live >= bucket.owners_needed(x.required, x.required_owners) &&
+    for (size_t i = 0; i < nodes.size() && local < x.zone.required; ++i)
+      local += !x.zone.is_remote(i) && up.contains(nodes[i]) ? 1 : 0;
+    return up.size() >= x.required && count_up(nodes, up) >= bucket.owners_needed(x.required, x.required_owners) &&
            (!from || local >= x.zone.required);
   };
   owner_set set{ring, bucket, from.value_or(owners.front()), owners};
-  return {is_met(read_demand(set)), is_met(write_demand(set)), live > 0};
+  auto writes = is_met(write_demand(set), owners);
+  // Rules R2 and R4: during a change, writes also need a quorum of the next or the former owners.
+  auto epoch_of = [&](node_id x) { return up.contains(x) ? ring.epoch : 0; };
+  if (ring.joint(partition, bucket) || may_be_read_from_former(ring, partition, bucket, epoch_of))
+    if (auto others = ring.also_written(partition, bucket); !others.empty())
+      writes = writes && is_met(write_demand({ring, bucket, from.value_or(owners.front()), others, true}), others);
+  return {is_met(read_demand(set), owners), writes, count_up(owners, up) > 0};
 }
 
 } // namespace

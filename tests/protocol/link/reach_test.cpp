@@ -60,6 +60,24 @@ TEST(Reach, FallbacksDoNotCountForPrAndPw) {
   EXPECT_FALSE(serves_a_key(ring, up));
 }
 
+TEST(Reach, AChangeAddsTheWriteQuorumOfTheNextOrTheFormerOwners) {
+  auto ring = four_nodes(false);
+  ring.epoch = 7;
+  ring.since.assign(8, 7);
+  ring.owners.assign(8, {node_id{0}, node_id{1}, node_id{2}});
+  auto& b = ring.buckets.front();
+  std::set<node_id> up{node_id{0}, node_id{1}};
+  EXPECT_TRUE(serves_bucket(ring, b, up));
+  ring.next.assign(8, {node_id{0}, node_id{2}, node_id{3}});
+  EXPECT_FALSE(serves_bucket(ring, b, up));
+  ring.next.clear();
+  ring.former = ring.owners;
+  b.other = quorums{3, 1, 3};
+  EXPECT_FALSE(serves_bucket(ring, b, up)) << "the absent owner may still read with R = 1";
+  b.other = quorums{3, 2, 3};
+  EXPECT_TRUE(serves_bucket(ring, b, up));
+}
+
 TEST(Reach, ALocalQuorumNeedsTheOwnersOfTheNodesZone) {
   auto ring = four_nodes(false);
   ring.members[2].zone = ring.members[3].zone = "b";
