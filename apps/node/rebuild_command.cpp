@@ -55,12 +55,12 @@ int tell_set_aside(const std::string& node, const std::string& data_dir) {
   return exit_ok;
 }
 
-/// Empty if the database is too damaged to tell.
-std::string only_copies_stored(const std::string& data_dir) {
+/// Nothing if the database is too damaged to tell.
+std::optional<std::string> only_copies_stored(const std::string& data_dir) {
   auto copy = storage::copy_of_meta(data_dir);
   auto agreed = copy.opened ? load_ring_record(*copy.opened).record : std::nullopt;
   auto ring = agreed ? protocol::decode_ring(agreed->value) : std::nullopt;
-  return ring ? only_copies(ring->buckets) : "";
+  return ring ? std::optional{only_copies(ring->buckets)} : std::nullopt;
 }
 
 int rebuild_served(const rebuild_options& options) {
@@ -71,7 +71,8 @@ int rebuild_served(const rebuild_options& options) {
   auto data_dir = serving::data_dir_in(directory->path());
   auto who = storage::read_identity(data_dir).record.value_or(storage::identity_record{}).who;
   auto others = directory->record.members.size();
-  if (auto lost = others == 0 ? "all buckets" : only_copies_stored(data_dir); !lost.empty() && !options.force)
+  if (auto lost = others == 0 ? "all buckets" : only_copies_stored(data_dir).value_or("");
+      !lost.empty() && !options.force)
     return refuse_loss(who.node, lost);
   if (auto moved = storage::set_aside(data_dir, who); !moved.ok())
     return failed(moved.error);
@@ -88,7 +89,8 @@ int rebuild(const rebuild_options& options) {
   if (!config || !has_node_or_complain(*config, options.node))
     return exit_usage;
   const auto* me = config->find_node(options.node);
-  if (auto lost = only_copies(config->buckets); !lost.empty() && !options.force)
+  if (auto lost = only_copies_stored(me->data_dir).value_or(only_copies(config->buckets));
+      !lost.empty() && !options.force)
     return refuse_loss(me->name, lost);
   if (auto error = set_aside(*config, me->name); !error.empty())
     return failed(error);

@@ -308,6 +308,12 @@ class SelfRepair(RepairCase):
         self.assertEqual(run_tool(node, "rebuild", "--config").returncode, 0)
         self.wait_repaired(node.start(), times=0, dbs=(0, 1))
 
+    def test_a_rebuild_knows_the_buckets_that_are_not_in_the_file(self):
+        node = self.filled(STRONG)["n2"]
+        self.assertEqual(node.ctl("bucket", "create", "lone", "n=1").returncode, 0)
+        self.assertEqual(node.terminate()[0], 0)
+        self.assertIn("only replica of its data in: lone", run_tool(node, "rebuild", "--config").stdout)
+
     def test_a_node_whose_new_disk_nobody_can_admit_names_the_way_out(self):
         observer, node = self.filled([{**STRONG[0], "n": 2}], size=2)
         self.wait_out(break_database(node).start(), observer, "force-epoch new-disks")
