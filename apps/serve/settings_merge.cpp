@@ -326,7 +326,7 @@ bool settings_merge::note_later_values(const protocol::ring& ring, serve_record&
   auto has_noted = false;
   for (const auto& name : names_in_either(before, noted_)) {
     auto value = entry_or_empty(noted_, name);
-    if ((name != password_line && user_of_line(name).empty()) || value == entry_or_empty(before, name) ||
+    if (value == entry_or_empty(before, name) ||
         (record.later_values.size() >= names_max && !record.later_values.contains(name)))
       continue;
     auto& values = record.later_values[name];

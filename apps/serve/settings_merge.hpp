@@ -3,7 +3,7 @@
 //
 //   A start stores the lines that were added, changed or removed since the node last read its configuration, unless
 //   the cluster has changed that value while the node was away. A node that joins has no such lines. Nor does a start
-//   store a user or a password that the cluster has had since then, and has replaced.
+//   store a value that the cluster has had since then, and has replaced.
 //
 // Invariants: a configuration that asks for a login never leaves the cluster open, a removed line never opens it, and
 // no start removes its last administrator unless the configuration has none, or lowers the budget below the data that
@@ -56,7 +56,7 @@ public:
   texts_by_setting differences_from(const protocol::ring& ring) const;
   /// Records the lines that the next start compares its configuration with.
   void note_in(serve_record& record) const;
-  /// Adds the users and the password that have changed since the last call to serve_record::later_values.
+  /// Adds the values that have changed since the last call to serve_record::later_values.
   /// @returns false if there are none.
   bool note_later_values(const protocol::ring& ring, serve_record& record);
 

@@ -179,6 +179,16 @@ TEST(SettingsMerge, AStartDoesNotRepeatAnEditThatTheClusterHasReplaced) {
   EXPECT_EQ(settings_merge(file_with("user u on;user carl on >other"), record, ring).changes_for(ring).size(), 1U);
 }
 
+TEST(SettingsMerge, ARolloutDoesNotUndoACorrectionOfItsSetting) {
+  auto [ring, record] = founded{""};
+  settings_merge running{file_with(""), record, ring};
+  for (const auto* line : {"maxmemory 2000", "maxmemory 9000"}) {
+    ring.settings = founded{line}.ring.settings;
+    running.note_later_values(ring, record);
+  }
+  EXPECT_TRUE(settings_merge(file_with("maxmemory 2000"), record, ring).changes_for(ring).empty());
+}
+
 TEST(SettingsMerge, APostponedBudgetIsStoredByTheNextStart) {
   auto [ring, record] = founded{""};
   settings_merge merge{file_with("maxmemory 1"), record, ring};
