@@ -3,6 +3,8 @@
 #include "apps/client/user_names.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/topology_command.hpp"
+#include "apps/transfer/cluster_reach.hpp"
+#include "config/json_text.hpp"
 #include "storage/files.hpp"
 
 #include <CLI/CLI.hpp>
@@ -36,7 +38,19 @@ int load_acl_file(const ctl_options& options) {
   if (auto after = user_names(*client); before && after) // Otherwise only the logs of the nodes have the warnings.
     for (const auto& warning : similar_name_warnings("user", *before, *after))
       std::cerr << "warning: " << warning << "\n";
-  std::cout << (options.json ? dump({{"loaded", true}}) : "All nodes have the users of " + options.file + ".\n");
+  // The user may lack the right to the status, or have lost it just now.
+  auto status = client->call({"KV.STATUS"});
+  auto is_known = status && !status->is_error();
+  auto absent = is_known ? members_down(parse_json(status->text)) : std::vector<std::string>{};
+  if (options.json)
+    std::cout << dump(absent.empty() ? nlohmann::json{{"loaded", true}}
+                                     : nlohmann::json{{"loaded", true}, {"not_known_to", absent}});
+  else
+    std::cout << fmt::format("All nodes{} have the users of {}.\n", is_known && absent.empty() ? "" : " that are up",
+                             options.file);
+  if (!absent.empty())
+    std::cerr << "warning: the old users still hold at these members until they are back: " << harmless(joined(absent))
+              << "\n";
   return exit_ok;
 }
 

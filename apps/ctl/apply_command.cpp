@@ -4,6 +4,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 #include "base/error_words.hpp"
 #include "config/topology_difference.hpp"
 
@@ -54,7 +55,7 @@ public:
 private:
   /// @returns nothing if no change is under way, and difference_ says what is to be done.
   std::optional<apply_result> look() {
-    auto shown = ask_at(options_.where, {"KV.TOPOLOGY", "SHOW"}, why_);
+    auto shown = ask_at(where_, {"KV.TOPOLOGY", "SHOW"}, why_);
     auto status = shown ? ask_at({shown->from}, {"KV.STATUS"}, why_) : std::nullopt;
     if (!status)
       return options_.yes && !why_.contains("permissions") && !why_.contains("password") ? needs_retry : is_refused;
@@ -65,6 +66,13 @@ private:
       auto blocked = text_in(status_, "blocked");
       why_ = "a change is under way: " + (blocked.empty() ? format_progress(shown->tree) : blocked);
       return blocked.empty() ? needs_retry : needs_force;
+    }
+    if (why_ = why_outdated(status_); !why_.empty()) {
+      if (options_.yes) {
+        std::ranges::rotate(where_, where_.begin() + (where_.size() > 1 ? 1 : 0)); // Another node may know better.
+        return needs_retry;
+      }
+      std::cerr << "warning: " << harmless(why_) << "\n";
     }
     auto compared = config::topology_difference_of(wanted_, shown->tree, options_.drop);
     if (auto* no = std::get_if<protocol::refused>(&compared)) {
@@ -157,6 +165,7 @@ private:
 
   const ctl_options& options_;
   const config::cluster_config& wanted_;
+  std::vector<address> where_ = options_.where;
   address node_; ///< That has answered last.
   nlohmann::json status_ = nlohmann::json::object();
   config::topology_difference difference_;

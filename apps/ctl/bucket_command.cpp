@@ -4,6 +4,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "apps/transfer/cluster_reach.hpp"
 #include "base/text.hpp"
 #include "config/bucket_settings.hpp"
 #include "config/topology_changes.hpp"
@@ -137,6 +138,10 @@ std::vector<std::string> wait_until_known(const std::vector<address>& nodes, uin
           unaware.push_back(text_in(m, "name"));
       if (unaware.empty() && number_in(told->tree, "epoch") >= epoch)
         return {};
+      auto status = unaware.empty() ? std::nullopt : ask_at({told->from}, {"KV.STATUS"}, why);
+      auto down = status ? members_down(status->tree) : std::vector<std::string>{};
+      if (!down.empty() && all_of(unaware, [&down](const std::string& x) { return contains(down, x); }))
+        return unaware;
     }
     if (std::chrono::steady_clock::now() > end)
       return unaware;

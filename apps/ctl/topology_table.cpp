@@ -288,8 +288,9 @@ std::string format_job(const json& topology) {
   if (!done.empty())
     text += done + pace_of(job) + "\n";
   if (auto copying = copying_of(job); !copying.empty())
-    text +=
-        harmless(copying) + "\neach node takes at most sync.mb_per_s_max, and less while the copy slows clients down\n";
+    text += harmless(copying) +
+            "\neach node takes at most sync.mb_per_s_max, and less while the copy slows clients down\n"
+            "if it does not advance, ask the receiving node, which knows of its broken links\n";
   else if (auto waiting = waiting_of(job); !waiting.empty())
     text += harmless(waiting) + "\n";
   return text + sharding;

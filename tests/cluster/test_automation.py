@@ -59,6 +59,30 @@ class Apply(ClusterCase):
         cluster.config["partitions"] *= 2
         self.assertEqual(self.apply(cluster, "--yes", "--wait"), (1, "refused"))
 
+    def test_a_node_without_a_majority_does_not_say_unchanged(self):
+        cluster = self.cluster(buckets=[{"name": "default"}])
+        for name in ("n2", "n3"):
+            cluster[name].kill()
+            cluster.wait_down(name, SOON)
+        self.assertEqual(self.apply(cluster, "--yes", "--wait", "--timeout", 1), (5, "retry"))
+
+    def test_a_join_takes_the_weight_of_its_plan(self):
+        cluster = self.cluster(buckets=[{"name": "default"}])
+        n1 = cluster["n1"]
+        cluster.newcomer("n4", n1).start()
+        wait_until(lambda: n1.ctl("plan", "join", "n4", "weight", "5").returncode == n1.ctl("commit").returncode == 0, SOON, "n4 is let in")
+        self.assertEqual(n1.ctl("jobs", "--watch", timeout=100).returncode, 0)
+        self.assertEqual([m["weight"] for m in n1.status()["members"]], [1, 1, 1, 5])
+        self.assertIn("n3 is running", n1.ctl("plan", "remove", "n3").stdout)
+
+    def test_an_acl_file_names_the_members_that_lack_it(self):
+        cluster = self.cluster(buckets=[{"name": "default"}])
+        n1 = cluster["n1"]
+        cluster["n3"].kill()
+        cluster.wait_down("n3", SOON)
+        (cluster.directory / "users.acl").write_text("user ann on >secret ~* +@all\n")
+        self.assertEqual(json.loads(n1.ctl("acl", cluster.directory / "users.acl", "--json").stdout)["not_known_to"], ["n3"])
+
     def test_a_dead_member_needs_force(self):
         cluster = self.cluster(buckets=[{"name": "default", "n": 2}])
         n1 = cluster["n1"]
