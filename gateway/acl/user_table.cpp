@@ -44,7 +44,9 @@ user_table user_table::successor(stored_users stored, gap missed) const {
     if (auto known = stored_.find(name); known != stored_.end() && known->second == words)
       return before->second;
     auto who = next.parse(name, words);
-    auto is_in_doubt = missed == gap::start || (missed == gap::epochs && name != default_name);
+    // A CLIENT KILL may have been missed with the epochs. The first password of a cluster locks nobody out.
+    auto was_open = name == default_name && before != by_name_.end() && before->second->needs_no_password;
+    auto is_in_doubt = missed == gap::start || (missed == gap::epochs && !was_open);
     if (before != by_name_.end() && (!is_in_doubt || keeps_logins(*before->second, *who)))
       who->generation = before->second->generation;
     return who;

@@ -184,6 +184,17 @@ class Revocation(ClusterCase):
             n3.resume()
             self.assert_error(old.read_reply(), "NOAUTH", "deleted")
 
+    def test_a_node_that_missed_a_kill_ends_the_logins_with_a_former_password(self):
+        n1, _, n3 = self.started()
+        with n1.client() as admin, n3.client() as old:
+            self.assertEqual([admin.call("ACL", "SETUSER", "default", ">leaked"), old.call("AUTH", "leaked")], ["OK"] * 2)
+            n3.pause()
+            wait_until(lambda: json.loads(admin.call("KV.STATUS"))["members"][2]["state"] == "down", SOON, "n1 has noticed the pause")
+            self.assertEqual(admin.call("ACL", "SETUSER", "default", "resetpass", ">new"), "OK")
+            self.assertEqual(admin.call("ACL", "SETUSER", "other"), "OK")
+            n3.resume()
+            self.assert_error(old.read_reply(), "NOAUTH")
+
     def test_no_state_of_a_connection_outlasts_a_revocation_during_a_pause_of_its_node(self):
         cluster = self.started()
         n1, n3 = cluster["n1"], cluster["n3"]
