@@ -215,6 +215,8 @@ int add(tls_options options) {
   for (const auto& name : options.nodes) {
     if (!has_node_or_complain(*config, name))
       return exit_usage;
+    if (name == "ca")
+      return misused("the files of a node named ca would replace those of the authority");
     if (!options.force && directory.has(name))
       return failed(already_there(directory, name));
   }

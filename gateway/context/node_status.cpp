@@ -81,6 +81,8 @@ std::function<std::string(std::string)> status_completer(resp::environment& env)
     for (const auto& m : config::list_in(tree, "members"))
       if (m.contains("unusable_tls_files"))
         tls_obstacle = config::text_in(m, "name") + " could not start again, because it cannot use its new TLS files";
+      else if (config::field_in(m, "certificate_left_ms") == 0)
+        tls_obstacle = config::text_in(m, "name") + " could not start again, because its certificate has expired";
     if (!tls_obstacle.empty() && tree.contains("stop_check"))
       tree["stop_check"]["cluster"] = tls_obstacle;
     tree["verdict"] = verdict_of(tree);

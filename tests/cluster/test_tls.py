@@ -270,6 +270,13 @@ class Clients(TlsCase):
         self.assertEqual(crema("tls", "add", "n1", "--config", cluster.file, "--force").returncode, 0)
         wait_until(lambda: shown() != before, 30 * SLOWNESS, "the new certificate is shown")
 
+    def test_no_node_gets_the_files_of_the_authority(self):
+        directory = self.directory()
+        self.assertEqual(crema("tls", "init", "127.0.0.1", "--out", directory).returncode, 0)
+        key = (directory / "ca.key").read_bytes()
+        self.assertEqual(crema("tls", "add", "ca=127.0.0.1", "--out", directory, "--force").returncode, 2)
+        self.assertEqual((directory / "ca.key").read_bytes(), key)
+
     def test_files_that_cannot_be_used_are_in_the_verdict_and_fail_the_stop_check(self):
         cluster = self.prepared(1)
         node = cluster["n1"]
