@@ -60,9 +60,10 @@ redirection::verdict redirection::judge(const command& spec, const argument_view
   if (spec.name == "select" && spec.accepts(args.size()) &&
       env.view().find_bucket(args[1]) != &env.view().default_bucket())
     return {};
-  // Clients cannot follow MOVED without a key. MULTI and COMMAND GETKEYS lead to a command with keys.
+  // Clients cannot follow MOVED without a key. MULTI and COMMAND GETKEYS lead to a command with keys, and so does the
+  // ECHO with which phpredis checks a pooled connection.
   auto is_unable = condition->fault.steps_aside || condition->leaves;
-  auto precedes_keys = spec.has(flag::controls_transaction) || spec.name.starts_with("command");
+  auto precedes_keys = spec.has(flag::controls_transaction) || spec.name.starts_with("command") || spec.name == "echo";
   return {is_unable && !precedes_keys ? action::hang_up : action::serve};
 }
 

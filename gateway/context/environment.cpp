@@ -137,7 +137,9 @@ std::string environment::drained_text() const {
   auto now = condition();
   return "DRAINED " + opts_.node + " takes no requests now" +
          (now->fault.why.empty() ? ": " : ", because " + now->fault.why + ": ") +
-         (now->others.empty() ? "and no other node is known that does" : "ask " + now->others);
+         (!now->others.empty() ? "ask " + now->others
+          : now->leaves        ? "it is leaving the cluster, so ask another node"
+                               : "and no other node is known that does");
 }
 
 } // namespace crema::gateway::resp
