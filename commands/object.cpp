@@ -49,10 +49,10 @@ result<reply> object_idletime(const arguments& args, keyspace& keys) {
   return reply::count(uses != nullptr ? uses->idle_seconds_of(args[2]) : 0);
 }
 
-/// Extrapolates from the first elements of each of eight equal parts. The largest sample of a part counts only once,
+/// Extrapolates from the first elements of each of 16 equal parts. The largest sample of a part counts only once,
 /// because it may be the only one of its size.
 uint64_t estimated_bytes(const tree& elements) {
-  constexpr uint64_t parts = 8, samples = 16, sampled_bytes_max = uint64_t{1} << 17;
+  constexpr uint64_t parts = 16, samples = 8, sampled_bytes_max = uint64_t{1} << 16;
   uint64_t total = 0;
   for (uint64_t i = 0; i < parts; ++i) {
     uint64_t first = elements.size() * i / parts, count = elements.size() * (i + 1) / parts - first;

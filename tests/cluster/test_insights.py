@@ -196,6 +196,8 @@ class Load(FeedCase):
             ask(n2, "GET", "/buckets/plain/keys/k")
         wait_until(lambda: requests_of(n1, "n2") == 1050, SOON, "n1 has counted the requests of n2", every=0.3)
         self.assertIn(("n2", "SET k 995"), [(x["node"], x["text"]) for x in ask(n1, "GET", "/slow").json()["of_peers"]])
+        slowest = max(x["micros"] for x in ask(n2, "GET", "/slow").json()["requests"])
+        self.assertIn(slowest, [x["micros"] for x in ask(n1, "GET", "/slow").json()["of_peers"]])
         n3.kill()
         n3.start()
         cluster.wait_ready()

@@ -25,9 +25,10 @@ std::string address_of_page(const environment& env) {
   return address_text(o.http.host == "0.0.0.0" || o.http.host == "::" ? self->host : o.http.host, o.http.port);
 }
 
-/// The slow log has the commands of Redis clients, and the traces have the requests over HTTP.
-std::vector<shared_slow_request> newest_slow_requests(const diagnostic_logs& logs) {
-  constexpr size_t count_max = 10, text_max = 200;
+/// The newest ones, and the slowest of the others. The slow log has the commands of Redis clients, and the traces have
+/// the requests over HTTP.
+std::vector<shared_slow_request> notable_slow_requests(const diagnostic_logs& logs) {
+  constexpr size_t newest = 10, slowest = 5, count_max = 1000, text_max = 200;
   std::vector<shared_slow_request> all;
   for (const auto& x : logs.slow.newest(count_max))
     all.push_back({x.ended_s, x.micros, joined(x.arguments, " ").substr(0, text_max),
@@ -35,7 +36,8 @@ std::vector<shared_slow_request> newest_slow_requests(const diagnostic_logs& log
   for (const auto& x : logs.traces.last(count_max, "SLOW", [](const auto& t) { return t.client == "HTTP"; }))
     all.push_back({x->ended_ms / 1000, x->micros, joined(x->arguments, " ").substr(0, text_max), x->client});
   std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.ended_s > b.ended_s; });
-  all.resize(std::min(all.size(), count_max));
+  std::ranges::stable_sort(all | std::views::drop(newest), std::greater{}, &shared_slow_request::micros);
+  all.resize(std::min(all.size(), newest + slowest));
   return all;
 }
 
@@ -99,7 +101,7 @@ std::string node_vitals::on_tick(const environment& env) {
   set(vital_sample::sync_ms, machine.sync_ms);
   set(vital_sample::round_trip_us, machine.round_trip_us);
   auto note = board.add_own(env.opts().self, x,
-                            {address_of_page(env), newest_slow_requests(env.logs),
+                            {address_of_page(env), notable_slow_requests(env.logs),
                              keys.end_period(static_cast<double>(elapsed_us) / million), own_troubles(env)});
   std::set<node_id> members{env.opts().self};
   for (const auto& node : env.view().nodes)
