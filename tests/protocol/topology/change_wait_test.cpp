@@ -1,4 +1,5 @@
 #include "protocol/topology/change_wait.hpp"
+#include "protocol/topology/topology_roles.hpp"
 #include "tests/protocol/topology_life.hpp"
 
 namespace crema::protocol::change_wait_test {
