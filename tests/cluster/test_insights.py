@@ -182,6 +182,13 @@ class Keys(FeedCase):
         self.assertEqual([x["key"] for x in ask(node, "GET", "/buckets/one/changes", **ann).json()["changes"]], ["ann:1"])
 
 
+class Sizes(FeedCase):
+    def test_large_elements_at_the_end_of_a_list_count(self):
+        node = self.feeding("one", size=1)["n1"]
+        self.write(node, 0, [("RPUSH", "queue", *["a"] * 500), ("RPUSH", "queue", *["z" * 100_000] * 50)])
+        self.assertGreater(node.ask("MEMORY", "USAGE", "queue"), 2_500_000)
+
+
 class Load(FeedCase):
     def test_a_node_has_the_history_and_the_slow_requests_of_the_others(self):
         cluster = self.feeding("plain")

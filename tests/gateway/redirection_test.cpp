@@ -131,6 +131,7 @@ TEST_F(Redirection, ServesCommandsWithoutKeysUnlessTheyMayHang) {
   first.env.set_condition(condition);
   EXPECT_EQ(call({"GET", "k"}), moved_k);
   EXPECT_EQ(call({"COMMAND", "GETKEYS", "GET", "k"}), "*1\r\n$1\r\nk\r\n");
+  EXPECT_EQ(call({"ECHO", "k"}), "$1\r\nk\r\n");
   EXPECT_EQ(call({"DBSIZE"}), "");
   EXPECT_TRUE(talk->closing());
 }
