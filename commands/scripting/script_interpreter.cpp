@@ -126,10 +126,11 @@ void script_interpreter::recover() {
   context_.forget_stop();
 }
 
-void script_interpreter::reset_libraries(uint64_t generation) {
-  if (std::exchange(generation_, generation) != generation)
-    for (const auto& [code, reference] : std::exchange(functions_, {}))
-      luaL_unref(lua_.get(), LUA_REGISTRYINDEX, reference);
+void script_interpreter::reset_library(const std::string& code, std::optional<std::pair<uint64_t, uint64_t>> stamp) {
+  if (std::exchange(stamps_[code], stamp) == stamp && stamp)
+    return;
+  if (auto registered = functions_.extract(code))
+    luaL_unref(lua_.get(), LUA_REGISTRYINDEX, registered.mapped());
 }
 
 bool script_interpreter::worn() const {

@@ -35,8 +35,8 @@ public:
   bool worn() const;
   /// Makes it usable again after run() has passed on what redis.call threw.
   void recover();
-  /// Gives the libraries new local variables, unless this was the last call's `generation` too.
-  void reset_libraries(uint64_t generation);
+  /// Gives the library new local variables, unless its last call had the same `stamp`. Nothing: in any case.
+  void reset_library(const std::string& code, std::optional<std::pair<uint64_t, uint64_t>> stamp);
 
 private:
   using references = std::unordered_map<std::string, int>; // By text; where Lua keeps what was made of it.
@@ -59,7 +59,7 @@ private:
   std::unique_ptr<lua_State, decltype(&lua_close)> lua_;
   references scripts_, libraries_;
   references functions_; // The functions that the code of each library has registered.
-  uint64_t generation_ = 0;
+  std::unordered_map<std::string, std::optional<std::pair<uint64_t, uint64_t>>> stamps_; // By library.
   size_t compiled_bytes_ = 0;
   std::mt19937_64 seeds_{std::random_device{}()}; // Of math.random: one for each run.
 };

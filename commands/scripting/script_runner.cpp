@@ -27,7 +27,8 @@ script_runner::~script_runner() = default;
 
 bool script_runner::is_slow(std::string_view script) const { return has_slow() && slow_.contains(hash_of(script)); }
 
-reply script_runner::run(const arguments& args, commands::keyspace& keys, bool runs_inline) {
+reply script_runner::run(const arguments& args, commands::keyspace& keys, bool runs_inline,
+                         std::optional<uint64_t> scope) {
   auto [reach, read_only, denied, function] = commands::script_call_of(args.front()).value();
   if (args.size() < 3)
     return reply::error("ERR wrong number of arguments for '" + std::string{read_only ? "eval_ro" : "eval"} +
@@ -42,13 +43,13 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool r
     return reply::error("ERR Can not execute a script with write flag using *_ro command.");
 
   auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after a failure.
-  if (!interpreter)
+  if (!interpreter) {
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
+    reset_libraries(); // A paused script may bring the other interpreter back, with older variables.
+  }
   if (!function.empty()) {
-    ++function_calls_;
-    interpreter->reset_libraries(generation_);
-    if (keys.options().script_goes_on != nullptr) // It may see guessed values.
-      reset_libraries();
+    function_calls_ += scope ? 1 : 0;
+    interpreter->reset_library(args[1], scope.transform([this](uint64_t x) { return std::pair{x, generation_}; }));
   }
   script_keys seen{keys, read_only || !header.writes, is_client_command_, ask_node_};
   seen.deny(std::move(denied));

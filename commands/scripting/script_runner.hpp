@@ -35,12 +35,16 @@ public:
   /// A script that passes a limit changes nothing; one that ends with an error keeps what it had changed, as in Redis.
   /// What the keys throw ends the script, and is thrown to the caller; then nothing is changed either.
   /// @param runs_inline others wait meanwhile: a script that runs for long changes nothing, and too_long is thrown.
-  commands::reply run(const commands::arguments& args, commands::keyspace& keys, bool runs_inline = false);
+  /// @param scope a library keeps its local variables between calls with the same scope. So a scope must end when the
+  /// keys may have been changed by a call at another runner. Nothing: the variables are new for this call alone.
+  commands::reply run(const commands::arguments& args, commands::keyspace& keys, bool runs_inline = false,
+                      std::optional<uint64_t> scope = 0);
   struct too_long {};
   /// True if the script has once run too many instructions inline.
   bool is_slow(std::string_view script) const;
   bool has_slow() const { return !slow_.empty(); }
 
+  /// Counts the calls of functions that have a scope.
   uint64_t function_calls() const { return function_calls_; }
   /// Gives all libraries new local variables. The old ones may hold what a function saw in a run that did not count.
   void reset_libraries() { ++generation_; }

@@ -54,6 +54,22 @@ class Functions(ClusterCase):
         self.assertEqual(node.ask("FUNCTION", "LOAD", library(body)), b"other")
         self.assertEqual([node.ask("FCALL", "bill", 1, f"bill:{i}", db=2) for i in range(20)], [25] * 20)
 
+    def test_old_variables_of_a_library_do_not_return_with_a_primary(self):
+        body = """local last
+            redis.register_function('next', function(keys)
+                last = (last or tonumber(redis.call('GET', keys[1])) or 0) + 1
+                redis.call('SET', keys[1], last)
+                return last
+            end)"""
+        self.assertEqual(self.client.call("FUNCTION", "LOAD", library(body)), b"other")
+        ids = []
+        for node in [*self.nodes] * 2:
+            other = next(x for x in self.nodes if x is not node)
+            self.assertEqual(other.ctl("drain", node.name).returncode, 0)
+            ids += [other.ask("FCALL", "next", 1, "id") for _ in range(3)]
+            self.assertEqual([other.ctl("undrain", node.name).returncode, other.ctl("ok-to-stop", "--wait", "25").returncode], [0, 0])
+        self.assertEqual(ids, list(range(1, 19)))
+
     def test_a_library_reaches_all_nodes_and_survives_a_failover_and_a_restart(self):
         self.assertEqual(self.nodes["n1"].ask("FUNCTION", "LOAD", COUNTER, db=1), b"counter")
         self.assert_error(self.nodes["n1"].ask("FCALL", "add", 1, "k", 1, db=1), "ERR", "strong bucket")

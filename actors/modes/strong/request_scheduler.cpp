@@ -120,10 +120,10 @@ request_scheduler::request_scheduler(shard_context context, held_partitions& hel
 }
 
 protocol::strong::reply request_scheduler::run_script(const protocol::strong::arguments& args,
-                                                      protocol::strong::keyspace& keys) {
+                                                      protocol::strong::keyspace& keys, std::optional<uint64_t> scope) {
   if (inline_since_ && context_.env().own_time() > *inline_since_ + script_limits{}.inline_time_max)
     throw script_runner::too_long{}; // Earlier scripts of this request have used up the time.
-  auto result = scripts_.run(args, keys, inline_since_.has_value());
+  auto result = scripts_.run(args, keys, inline_since_.has_value(), scope);
   if (sliced_thread::is_cancelled())
     throw sliced_thread::cancelled{};
   return result;

@@ -40,7 +40,9 @@ public:
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer);
   bool may_take_long(const replica_op& op) const;
   /// Carries out a script for the request that is running.
-  protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys);
+  /// @param scope as in script_runner::run().
+  protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys,
+                                     std::optional<uint64_t> scope);
 
   /// Handles a message from the primary of another partition, and runs the requests that have waited for it.
   void on_transaction(held_partition& x, const protocol::strong::log_message& m);

@@ -57,7 +57,11 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   settings.is_salvaged = config.storage.on_damage == config::on_damage::salvage;
   settings.replies_kept =
       (primary_timeout(config) + late_after(config) + protocol::strong::waiting_requests::wait_max()) * 5 / 4;
-  settings.run_script = [this](const auto& args, auto& keys) { return requests_.run_script(args, keys); };
+  // A library's variables last for one term of one primary. A sharded bucket has several, and runs on guessed values.
+  settings.run_script = [this, &x, is_whole = bucket.in_one_partition](const auto& args, auto& keys) {
+    auto term = x.partition->roles().term << std::numeric_limits<bucket_id>::digits | x.id.bucket;
+    return requests_.run_script(args, keys, is_whole ? std::optional{term} : std::nullopt);
+  };
   if (!bucket.in_one_partition)
     settings.has_key = [id, partitions = settings.partitions](const std::string& key) {
       return protocol::partition_of(key, partitions) == id.partition;
