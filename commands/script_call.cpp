@@ -4,8 +4,6 @@
 #include "base/whole_number.hpp"
 #include "commands/table.hpp"
 
-#include <fmt/format.h>
-
 #include <array>
 
 namespace crema::commands {
@@ -18,24 +16,27 @@ constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro",
 
 } // namespace
 
-std::string entry_of_pattern(std::string_view pattern) {
-  std::string entry{script_call::pattern_mark};
-  for (auto c : pattern)
-    entry += fmt::format("{:02x}", static_cast<uint8_t>(c));
+/// The mark, "r" or "-", "w" or "-", and the text in hexadecimal digits.
+std::string entry_of_pattern(const script_pattern& x) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string entry{script_call::pattern_mark, x.reads ? 'r' : '-', x.writes ? 'w' : '-'};
+  for (auto c : x.text)
+    entry += {digits[static_cast<uint8_t>(c) / 16], digits[static_cast<uint8_t>(c) % 16]};
   return entry;
 }
 
-std::optional<std::string> pattern_in(std::string_view entry) {
-  if (!entry.starts_with(script_call::pattern_mark))
+std::optional<script_pattern> pattern_in(std::string_view entry) {
+  constexpr size_t head = 3;
+  if (entry.size() < head || entry[0] != script_call::pattern_mark)
     return std::nullopt;
-  std::string pattern;
-  for (size_t i = 1; i < entry.size(); i += 2) {
+  script_pattern x{{}, entry[1] == 'r', entry[2] == 'w'};
+  for (auto i = head; i < entry.size(); i += 2) {
     auto byte = protocol::parse_whole<uint8_t>(entry.substr(i, 2), 16);
     if (!byte)
       return std::nullopt;
-    pattern += static_cast<char>(*byte);
+    x.text += static_cast<char>(*byte);
   }
-  return pattern;
+  return x;
 }
 
 std::string name_of(const script_call& x) {

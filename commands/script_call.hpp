@@ -22,7 +22,7 @@ struct script_call {
   };
   /// Precedes a name in `denied` if the client's node does not have that command at all.
   static constexpr char disabled_mark = '-';
-  /// Precedes a key pattern, as hexadecimal digits, in `denied`. With reach::declared, the script may also use the keys
+  /// Precedes an encoded script_pattern in `denied`. With reach::declared, the script may also use the keys
   /// that match it. Older primaries take it for an unknown command, and admit only the declared keys.
   static constexpr char pattern_mark = '~';
 
@@ -31,9 +31,14 @@ struct script_call {
   std::vector<std::string> denied{}; ///< Commands that its user must not run.
   std::string function{};            ///< Not empty: the script is a library, and this function of it is called.
 };
+/// A key pattern of the script's user.
+struct script_pattern {
+  std::string text;
+  bool reads = true, writes = true;
+};
 /// An entry for script_call::denied, and the reverse. Nothing: the entry is no pattern.
-std::string entry_of_pattern(std::string_view pattern);
-std::optional<std::string> pattern_in(std::string_view entry);
+std::string entry_of_pattern(const script_pattern& x);
+std::optional<script_pattern> pattern_in(std::string_view entry);
 
 std::string name_of(const script_call& x);
 /// Nothing: the command, in any case of letters, is no script.

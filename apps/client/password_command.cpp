@@ -97,8 +97,16 @@ int set_password(const ctl_options& options) {
     return failed("rename-command has disabled ACL at this node: change the password in its configuration");
   if (!reply || reply->is_error())
     return failed(reply ? without_code(reply->text) : client->error());
+  auto rules = client->call({"ACL", "GETUSER", options.user});
+  auto is_off = rules && rules->elements.size() > 1 &&
+                any_of(rules->elements[1].elements, [](const resp_reply& flag) { return flag.text == "off"; });
+  if (is_off)
+    std::cerr << "warning: " << options.user << " is disabled, and cannot log in before `ACL SETUSER " << options.user
+              << " on`\n";
   if (options.json)
     std::cout << "{\"user\":\"" << options.user << "\"}\n";
+  else if (is_off)
+    std::cout << "All nodes that are up have the new password of " << options.user << ".\n";
   else
     std::cout << "All nodes that are up accept the new password of " << options.user
               << ". To log in, set CREMA_PASSWORD, and CREMA_USER for a user other than default.\n";

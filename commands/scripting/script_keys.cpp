@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t message_overhead_bytes = 400;
 constexpr std::string_view denied =
-    "NOPERM No permissions to access a key: the script must declare it in KEYS, unless its user may read and write it";
+    "NOPERM No permissions to access a key: it is not in KEYS, and no key pattern of this user allows the command";
 
 commands::keyspace_options options_of_script(commands::keyspace& all) {
   commands::keyspace_options options{all.options().collections, all.options().events, all.random_below(UINT64_MAX),
@@ -91,9 +91,12 @@ void script_keys::allow_only(std::set<std::string> keys) {
       patterns_.push_back(std::move(*pattern));
 }
 
-bool script_keys::is_allowed(const std::string& key) const {
-  return !allowed_ || allowed_->contains(key) ||
-         any_of(patterns_, [&](const std::string& x) { return protocol::glob_matches(x, key, all_.meter()); });
+bool script_keys::is_allowed(const std::string& key, unsigned use) const {
+  using namespace commands::key_use;
+  return !allowed_ || allowed_->contains(key) || any_of(patterns_, [&](const commands::script_pattern& x) {
+    return (x.reads || (use & accesses) == 0) && (x.writes || (use & (updates | inserts | deletes)) == 0) &&
+           protocol::glob_matches(x.text, key, all_.meter());
+  });
 }
 
 bool script_keys::is_disabled(std::string_view command) const {
@@ -130,7 +133,12 @@ result<void> script_keys::check_permission(const commands::data_command& command
   }
   auto strays = allowed_ && command.has(commands::flag::reads_by_pattern) &&
                 commands::sorts_by_pattern({args.begin(), args.end()});
-  command.for_each_key(args, [&](size_t i, unsigned /*use*/) { strays = strays || !is_allowed(args[i]); });
+  if (allowed_) {
+    const commands::argument_views views{args.begin(), args.end()};
+    command.for_each_key(args, [&](size_t i, unsigned use) {
+      strays = strays || !is_allowed(args[i], commands::actual_use(use, views));
+    });
+  }
   if (strays)
     return fail(std::string{denied});
   return {};
@@ -193,7 +201,7 @@ result<reply> script_keys::wait(const arguments& args) const {
 
 result<void> script_keys::check_memory_usage(const arguments& args) const {
   CREMA_CHECK(check_not_denied("memory|usage"));
-  return is_allowed(args[2]) ? result<void>{} : fail(std::string{denied});
+  return is_allowed(args[2], 0) ? result<void>{} : fail(std::string{denied});
 }
 
 result<reply> script_keys::memory_usage(const arguments& args) {

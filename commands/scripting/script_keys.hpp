@@ -1,6 +1,7 @@
 // The keys as a script sees them. What it changes stays here until keep(), so that a script can be given up.
 #pragma once
 
+#include "commands/script_call.hpp"
 #include "commands/script_pops.hpp"
 #include "commands/script_reads.hpp"
 #include "commands/scripting/script_settings.hpp"
@@ -72,7 +73,8 @@ private:
   result<void> check_pubsub(const commands::arguments& args) const;
   bool is_disabled(std::string_view command) const;
   result<void> check_not_denied(std::string_view command) const;
-  bool is_allowed(const std::string& key) const;
+  /// @param use of commands::key_use.
+  bool is_allowed(const std::string& key, unsigned use) const;
 
   commands::keyspace& all_;
   commands::keyspace changes_;
@@ -81,7 +83,8 @@ private:
   const script_node_commands& ask_node_;
   bool all_refused_ = false, all_wanted_ = false, has_flushed_ = false;
   std::optional<std::set<std::string>> allowed_;
-  std::vector<std::string> denied_, patterns_;
+  std::vector<std::string> denied_;
+  std::vector<commands::script_pattern> patterns_;
   std::vector<commands::reply> published_; // Channel and text in turns.
   size_t published_bytes_ = 0;
   commands::script_pops pops_;

@@ -43,8 +43,8 @@ void add_patterns(const selector& x, commands::script_call& rights) {
   constexpr size_t bytes_max = 2048;
   size_t bytes = 0;
   for (const auto& pattern : x.keys)
-    if (pattern.reads && pattern.writes && (bytes += pattern.text.size()) <= bytes_max)
-      rights.denied.push_back(commands::entry_of_pattern(pattern.text));
+    if ((bytes += pattern.text.size()) <= bytes_max)
+      rights.denied.push_back(commands::entry_of_pattern({pattern.text, pattern.reads, pattern.writes}));
 }
 
 bool selects_allowed_db(const selector& x, const command& spec, const arguments& args) {
@@ -160,7 +160,8 @@ bool may_use_bucket(const user& who, bucket_ref bucket) {
     return judge(who, *resp::find_command("select"), {"select", word}, {}).why == denial::none;
   };
   auto db = bucket.db.value_or(0);
-  auto is_confined = std::ranges::any_of(who.selectors, [](const selector& x) { return !x.dbs.empty(); });
+  auto is_confined = std::ranges::any_of(
+      who.selectors, [](const selector& x) { return !x.dbs.empty() || contains(x.rules, "-select"); });
   return std::ranges::any_of(who.selectors, [&](const selector& x) { return has_bucket(x, bucket); }) &&
          (db == 0 || !is_confined || may_select(std::to_string(db)) || may_select(bucket.name));
 }

@@ -174,16 +174,13 @@ std::optional<std::string> change_passwords(user& who, const std::string& word) 
   auto digest = word.front() == '>' || word.front() == '<' ? digest_of(text) : text;
   if (!as_stored && !is_digest(digest))
     return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
-  auto known = std::find_if(who.passwords.begin(), who.passwords.end(), [&](const std::string& stored) {
-    return as_stored ? stored == text : fits(stored, digest);
-  });
-  if (word.front() == '<' || word.front() == '!') {
-    if (known == who.passwords.end())
+  auto is_meant = [&](const std::string& stored) { return as_stored ? stored == text : fits(stored, digest); };
+  if (word.front() == '<' || word.front() == '!') { // Hashes have salts, so one password can be there twice.
+    if (std::erase_if(who.passwords, is_meant) == 0)
       return "The password you are trying to remove from the user does not exist";
-    who.passwords.erase(known);
     return std::nullopt;
   }
-  if (known == who.passwords.end())
+  if (std::ranges::none_of(who.passwords, is_meant))
     who.passwords.push_back(as_stored ? text : stored_password(digest));
   who.needs_no_password = false;
   return std::nullopt;

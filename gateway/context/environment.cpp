@@ -67,12 +67,14 @@ void environment::set_view(cluster_view view) {
 /// @pre mutex_ is held.
 void environment::set_users(acl::stored_users stored, uint64_t epoch) {
   using gap = acl::user_table::gap;
-  auto has_skipped = std::exchange(epoch_, epoch) + 1 < epoch;
+  auto has_skipped = epoch_ + 1 < epoch;
+  auto has_known_nothing =
+      std::exchange(epoch_, epoch) <= 1 && has_skipped; // As on an empty disk, with the file's ring.
   auto known = users();
   if (known && known->stored() == stored)
     return;
   has_users_ = !stored.empty();
-  auto missed = !ready() ? gap::start : has_skipped ? gap::epochs : gap::none;
+  auto missed = !ready() || has_known_nothing ? gap::start : has_skipped ? gap::epochs : gap::none;
   auto next = known ? known->successor(std::move(stored), missed)
                     : acl::user_table{std::move(stored), opts_.recovery_password, opts_.disabled};
   users_.store(std::make_shared<const acl::user_table>(std::move(next)));

@@ -3,10 +3,12 @@
 import concurrent.futures
 import http.client
 import json
+import shutil
+import subprocess
 import threading
 
 import resp
-from harness import SANITIZED, SLOWNESS, ClusterCase, newer_server, wait_until
+from harness import BINARY, SANITIZED, SLOWNESS, ClusterCase, newer_server, wait_until
 from resp import Error
 from test_http import ask
 from test_users import basic
@@ -194,6 +196,29 @@ class Revocation(ClusterCase):
             self.assertEqual(admin.call("ACL", "SETUSER", "other"), "OK")
             n3.resume()
             self.assert_error(old.read_reply(), "NOAUTH")
+
+    def test_a_node_on_an_empty_disk_keeps_no_client_that_came_before_it_knew_the_password(self):
+        n1, n2, n3 = self.cluster(buckets=[{"name": "default", "db": 0}])
+        self.assertEqual(n1.ask("CONFIG", "SET", "requirepass", "secret"), "OK")
+        n3.kill()
+        shutil.rmtree(n3.entry["data_dir"])
+        n1.pause()
+        n2.pause()
+        n3.start()
+        wait_until(lambda: n3.ask("PING") == "PONG", SOON, "n3 takes clients")
+        with n3.client() as early:
+            self.assertEqual(early.call("ACL", "WHOAMI"), b"default")
+            n1.resume()
+            n2.resume()
+            self.assert_error(early.read_reply(), "NOAUTH")
+
+    def test_the_password_of_a_disabled_user_is_not_said_to_be_accepted(self):
+        node = self.cluster(1)["n1"]
+        self.assertEqual(node.ask("ACL", "SETUSER", "app", "off"), "OK")
+        done = subprocess.run([BINARY, "ctl", "password", "app", "--address", f"{node.host}:{node.port}"], input="new\n", text=True,
+                              capture_output=True, check=True)
+        self.assertIn("app is disabled", done.stderr)
+        self.assertNotIn("accept", done.stdout)
 
     def test_no_state_of_a_connection_outlasts_a_revocation_during_a_pause_of_its_node(self):
         cluster = self.started()

@@ -70,7 +70,7 @@ class Users(ClusterCase):
                 self.assert_error(client.call("EVAL", f"return redis.call({command})", 1, "app:1"), "NOPERM")
             self.assertEqual(client.call("GET", "app:1"), b"v")
 
-    def test_scripts_need_not_declare_the_keys_that_their_user_may_read_and_write(self):
+    def test_scripts_need_not_declare_the_keys_that_their_user_may_use(self):
         n1 = self.cluster(3, buckets=BUCKETS)["n1"]
         self.assertEqual(n1.ask("ACL", "SETUSER", "app", "on", "nopass", "~app,1:*", "%R~prices:*", "+@all"), "OK")
         with n1.client() as client:
@@ -79,6 +79,7 @@ class Users(ClusterCase):
             self.assertEqual(client.call("EVAL", script, 0, "app,1:n"), 1)
             for key in ("prices:n", "app", "1:n"):
                 self.assert_error(client.call("EVAL", script, 0, key), "NOPERM")
+            self.assertIsNone(client.call("EVAL", "return redis.call('GET', 'prices:n')", 0))
 
     def test_scripts_do_not_join_the_commands_of_one_selector_with_the_keys_of_another(self):
         n1 = self.cluster(3, buckets=BUCKETS)["n1"]

@@ -197,17 +197,26 @@ TEST(Rights, OfBuckets) {
 
 TEST(Rights, NameABucketByItsDb) {
   EXPECT_TRUE(may_use_bucket(make({"bucket:3"}), bucket_called("feed", 3)));
+  EXPECT_FALSE(may_use_bucket(make({"+@all", "-select"}), bucket_called("feed", 3)));
   EXPECT_FALSE(may_use_bucket(make({"bucket:3"}), bucket_called("db3", 13)));
   EXPECT_FALSE(may_use_bucket(make({"bucket:1*"}), bucket_called("feed", 13)));
   EXPECT_EQ(words_of_buckets(make({"bucket:shop", "db=0,3"}).selectors.front()), "bucket:0 bucket:3");
   EXPECT_EQ(why_not({}, "db=0,x"), "Syntax error");
 }
 
+TEST(User, LosesAPasswordThatItHasUnderTwoSalts) {
+  auto who = make({">old", "#" + make({">old"}).passwords.front()});
+  ASSERT_EQ(who.passwords.size(), 2U);
+  EXPECT_EQ(change(who, "<old"), std::nullopt);
+  EXPECT_TRUE(who.passwords.empty());
+}
+
 TEST(Rights, ForScriptsAreCheckedCallByCall) {
   std::vector<std::string_view> script{"eval", "return 1", "0"};
   EXPECT_EQ(verdict_on(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
   EXPECT_EQ(verdict_on(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
-  EXPECT_EQ(in_scripts(make({"+@all", "-set", "~*"})).denied, std::vector<std::string>{"set"});
+  EXPECT_EQ(in_scripts(make({"+@all", "-set", "~*"})).denied,
+            (std::vector<std::string>{"set", commands::entry_of_pattern({"*"})}));
   auto who = make({"+@all", "~app:*"});
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
