@@ -65,7 +65,7 @@ result<void> client_state::follow_user() {
 void client_state::select(const protocol::bucket& bucket, bool by_db) {
   if (bucket_->id != bucket.id) {
     auto is_sharded_now = bucket.predecessor == bucket_->id;
-    multi.outdated = multi.outdated || (multi.open && !is_sharded_now) || !multi.watched.empty();
+    multi.outdated = multi.outdated || (multi.open && !is_sharded_now);
     multi.crosses = multi.crosses || (multi.open && is_sharded_now);
     timed_as_ = stats.by_bucket.place_of(bucket.name);
   }

@@ -35,6 +35,8 @@ struct transaction {
   std::string first_key; ///< Says which primary.
   bool crosses = false;  ///< Its keys are in several partitions.
   std::vector<protocol::strong::watched_key> watched;
+  bucket_id watched_bucket = 0;
+  std::set<uint16_t> watched_dbs;
   size_t bytes = 0;        ///< The size of the queued commands and the watched keys.
   bool runs_alone = false; ///< A command is a barrier, or an own command that is not deferrable.
 

@@ -276,7 +276,9 @@ result<void> run_exec(call& c) {
     return fail("EXECABORT Transaction discarded because of: " + allowed.error().text);
   if (multi.failed)
     return fail("EXECABORT Transaction discarded because of previous errors.");
-  if (multi.outdated) {
+  if (any_of(multi.watched_dbs, [&c](uint16_t db) { return db != c.client.bucket().db; }))
+    return fail("EXECABORT Transaction discarded because of: a transaction can watch only the keys of its own db");
+  if (multi.outdated || (!multi.watched.empty() && multi.watched_bucket != c.client.bucket().id)) {
     c.reply.null_array();
     return {};
   }
@@ -347,6 +349,9 @@ result<void> run_watch(call& c) {
   if (!c.client.via().is_atomic())
     return c.client.via().refusal(c.spec);
   CREMA_CHECK(add_to_transaction(c, c.args));
+  if (std::exchange(multi.watched_bucket, c.client.bucket().id) != c.client.bucket().id && !multi.watched.empty())
+    multi.outdated = true;
+  multi.watched_dbs.insert(c.client.bucket().db);
   auto args = protocol::strong::internal::watch({c.args.begin() + 1, c.args.end()});
   for (auto key = args.begin() + 1; key != args.end(); ++key)
     multi.watched.push_back({*key, {}}); // The reply tells the version.

@@ -26,6 +26,15 @@ class StrongTransactions(ClusterCase):
     def executed(self, *commands):
         return codes(self.one.pipeline([("MULTI",), *commands, ("EXEC",)])[-1])
 
+    def test_a_watch_outlasts_a_visit_to_another_db(self):
+        visit, write = [("WATCH", "a"), ("SELECT", 1), ("GET", "price"), ("SELECT", 0)], [("SET", "a", 1)]
+        self.one.pipeline(visit)
+        self.assertEqual(self.executed(*write), ["OK"])
+        self.one.pipeline(visit)
+        self.other.call("SET", "a", 2)
+        self.assertIsNone(self.one.pipeline([("MULTI",), *write, ("EXEC",)])[-1])
+        self.assert_error(self.one.pipeline([*visit[:2], ("MULTI",), *write, ("EXEC",)])[-1], "EXECABORT", "own db")
+
     def any_command(self):
         key, second = self.random.choices("abc", k=2)
         return self.random.choice([
