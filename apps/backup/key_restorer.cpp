@@ -106,6 +106,7 @@ bool key_restorer::write_values(const restore_step& step, saved_key&& x) {
 bool key_restorer::write_part(const restore_step& step, saved_key&& x) {
   bytes_ += x.part->bytes();
   auto report = [this, key = x.key, &step, number = read_](const result<void>& outcome) {
+    has_broken_off_ = has_broken_off_ || (!outcome && !step.is_strong());
     if (!outcome)
       return refused(step, key, outcome.error().text);
     done_ = number;

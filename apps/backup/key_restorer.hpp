@@ -31,6 +31,8 @@ public:
   uint64_t expired() const { return expired_ + collections_.expired(); }
   /// The existing keys that --missing has left alone.
   uint64_t kept() const { return kept_ + collections_.kept(); }
+  /// True if a collection has failed in a bucket that takes it in steps, so a part of it may be there.
+  bool has_broken_off() const { return has_broken_off_; }
   /// The value of --skip with which a later run continues.
   uint64_t done() const { return std::max(std::min(done_, skip_max_), o_.skip); }
 
@@ -47,6 +49,7 @@ private:
   room_check& room_;
   failures& failures_;
   collection_writer collections_{nodes_, o_.missing};
+  bool has_broken_off_ = false;
   uint64_t read_ = 0; // Keys of the backup, from the first on.
   uint64_t done_ = 0; // So many of them need not be restored again.
   uint64_t restored_ = 0, expired_ = 0, kept_ = 0, bytes_ = 0;

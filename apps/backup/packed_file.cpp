@@ -47,10 +47,15 @@ std::string damage_of(backup_target& target, const file_facts& file) {
   auto source = target.open(file.name);
   if (!source)
     return unreadable(source.error());
+  uint64_t bytes = 0;
   for (auto digest = new_digest();;) {
     auto piece = (*source)->read();
     if (!piece)
       return unreadable(piece.error());
+    bytes += piece->size();
+    if (piece->empty() && bytes != file.bytes) // The store has just told the right size, so the file may be sound.
+      return "cannot be read: the store has sent " + std::to_string(bytes) + " of its " + std::to_string(file.bytes) +
+             " bytes";
     if (piece->empty())
       return end_of_digest(digest.get()) != file.sha256 ? "is damaged" : "";
     EVP_DigestUpdate(digest.get(), piece->data(), piece->size());

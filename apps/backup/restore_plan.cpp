@@ -8,6 +8,7 @@
 #include "config/loose_json.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/ring/zone_copies.hpp"
+#include "protocol/topology/topology_growth.hpp"
 
 #include <fmt/format.h>
 
@@ -174,9 +175,7 @@ private:
     if (lacks_shards)
       for (const auto* field : {"transactions", "ordered_pipelines"})
         settings.erase(field);
-    const auto& shared = point_.settings.others;
-    auto found = shared.find(protocol::setting::maxmemory);
-    auto was_shared = found != shared.end() && found->second == text_in(saved.settings, "maxmemory");
+    auto was_shared = had_shared_budget(saved);
     if (was_shared && chosen_.bucket.empty() && result.sharing_budget.contains(name)) // It comes with the settings.
       for (const auto* field : {"maxmemory", "maxmemory_policy"})
         settings.erase(field);
@@ -213,6 +212,11 @@ private:
     return joined(notes, "; ");
   }
 
+  bool had_shared_budget(const saved_bucket& saved) const {
+    const auto* shared = find_value(point_.settings.others, protocol::setting::maxmemory);
+    return shared != nullptr && *shared == text_in(saved.settings, "maxmemory");
+  }
+
   void create(const saved_bucket& saved, const std::string& name, std::optional<uint16_t> wanted_db) {
     auto settings = saved.settings;
     settings["name"] = name;
@@ -229,6 +233,13 @@ private:
       note += fmt::format("{}db {} instead of {}, which is that of another bucket", note.empty() ? "" : "; ", db,
                           number_in(settings, "db"));
     settings["db"] = db;
+    // Under `crema serve`, a further db shares the budget again once the setting `databases` is restored.
+    if (chosen_.bucket.empty() && !result.sharing_budget.empty() && had_shared_budget(saved) &&
+        name == protocol::name_of_db(static_cast<uint16_t>(db))) {
+      for (const auto* field : {"maxmemory", "maxmemory_policy"})
+        settings.erase(field);
+      result.sharing_budget.insert(name);
+    }
     result.steps.push_back({&saved, name, std::move(settings), std::move(note), db});
   }
 

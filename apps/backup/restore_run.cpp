@@ -117,6 +117,8 @@ bool restore_run::refuse(std::string why) {
 }
 
 bool restore_run::stop(std::string why) {
+  if (o_.missing && keys_.has_broken_off())
+    return refuse(why + "; delete the incomplete keys before you run it again, because --missing would keep them");
   continuation_ = "crema restore " + shell_word(o_.directory) + fmt::format(" --at {}", point_->number);
   if (!o_.into.empty())
     continuation_ += " --into " + shell_word(o_.into);
@@ -417,7 +419,8 @@ bool restore_run::write_keys() {
   set_budgets();
   shown.end("restored", keys_.restored(), keys_.bytes());
   if (keys_.expired() > 0 && !o_.quiet)
-    std::cerr << fmt::format("{} keys have expired since the backup, and were left out\n", keys_.expired());
+    std::cerr << fmt::format("{} keys have expired since the backup, and were left out{}\n", keys_.expired(),
+                             o_.exact ? "; their later values were removed too" : "");
   if (o_.missing && !o_.quiet)
     std::cerr << fmt::format("{} keys exist already, and were kept\n", keys_.kept());
   return true;

@@ -88,10 +88,11 @@ result<void> restore_setting(pipeline& nodes, const std::string& name, const std
   if (present == saved)
     return {};
   auto count = [](const std::string& text) { return protocol::parse_whole<uint16_t>(text).value_or(0); };
-  if (name == protocol::setting::databases ? count(saved) > count(present) : present.empty() || overwrite)
+  auto is_taken = name == protocol::setting::databases ? count(saved) > count(present) : present.empty() || overwrite;
+  if (is_taken)
     CREMA_CHECK(ask_or_fail(nodes, {"CONFIG", "SET", name, saved}));
-  else
-    notes.push_back(name + " stays " + present + "; the backup has " + saved);
+  notes.push_back(is_taken ? name + " is now " + saved + ", as in the backup"
+                           : name + " stays " + present + "; the backup has " + saved);
   return {};
 }
 
@@ -143,6 +144,7 @@ result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& save
     return fail(nodes.why());
   cluster_settings present; // Read without CONFIG, which may be disabled.
   CREMA_CHECK(save_shared_budget(nodes, present));
+  auto has_budget = present.others.contains(protocol::setting::maxmemory);
   for (const std::string name : {protocol::setting::maxmemory_policy, protocol::setting::maxmemory}) {
     auto found = saved.others.find(name);
     if (found == saved.others.end() || found->second == present.others[name])
@@ -150,6 +152,8 @@ result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& save
     if (db.is_null())
       notes.push_back(name + " " + found->second +
                       " was shared by all dbs; here `crema ctl bucket set` sets it for each bucket");
+    else if (!overwrite && name == protocol::setting::maxmemory_policy && present.others[name].empty() && has_budget)
+      notes.push_back(name + " stays noeviction; the backup has " + found->second); // It belongs to the budget.
     else
       CREMA_CHECK(restore_setting(nodes, name, found->second, overwrite, notes));
   }

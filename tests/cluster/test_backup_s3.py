@@ -199,6 +199,15 @@ class Storing(ServerCase):
 
 
 class Faults(ServerCase):
+    def test_a_range_may_come_with_the_status_200(self):
+        def like_rclone(request):
+            status, headers, body = request.forward()
+            return 200 if status == 206 else status, headers, body
+        self.fill_large(1)
+        self.proxy.handle = like_rclone
+        self.tool("backup", URL)
+        self.check_restore()
+
     def test_requests_that_fail_or_are_cut_are_repeated(self):
         def lose_reply(request):
             request.forward()

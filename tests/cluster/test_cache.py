@@ -312,6 +312,19 @@ class Settings(CacheCase):
         self.tool(target, "restore", backups)
         self.assertEqual([budget_at(target, db) for db in (3, 16)], [["1000000", "allkeys-lru"], ["9000", "noeviction"]])
         self.assertEqual(target.ask("DBSIZE", db=16), 50)
+        queue = Served(self).add("--maxmemory", "3m").start().wait_ready()
+        self.assertIn("stays noeviction", self.tool(queue, "restore", backups))
+        self.assertEqual(budget_at(queue), ["3000000", "noeviction"])
+
+    def test_further_dbs_of_a_backup_share_the_budget_again(self):
+        source = Served(self).add("--databases", "18", "--maxmemory", "1m").start().wait_ready()
+        self.connect(source, 17)
+        backups = self.directory() / "backups"
+        self.tool(source, "backup", backups)
+        target = Served(self).add().start().wait_ready()
+        self.tool(target, "restore", backups)
+        self.assertEqual(target.ask("CONFIG", "SET", "maxmemory", "5m"), "OK")
+        self.assertEqual(budget_at(target, 17)[0], "5000000")
 
     def test_an_import_stops_before_it_evicts_and_continues_without_the_budget(self):
         node = self.cluster(1, buckets=[cache(maxmemory=0)])["n1"]

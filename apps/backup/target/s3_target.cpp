@@ -29,7 +29,7 @@ public:
       request.expected_errors = {416}; // The object is empty.
     CREMA_TRY(auto reply, client_.send(request));
     piece_ = reply.is_success() ? std::move(reply.body) : "";
-    auto range = reply.status == 206 ? reply.headers["content-range"] : "";
+    auto range = reply.is_success() ? reply.headers["content-range"] : ""; // rclone sends a range with the status 200.
     auto expected = fmt::format("bytes {}-{}/", offset_, offset_ + piece_.size() - 1);
     auto size = range.starts_with(expected)     ? protocol::parse_whole<uint64_t>(range.substr(expected.size()))
                 : range.empty() && offset_ == 0 ? std::optional<uint64_t>{piece_.size()}
