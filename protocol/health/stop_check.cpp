@@ -13,9 +13,9 @@ namespace {
 
 std::string catching_up_in(const member& m, const bucket& b) { return m.name + " is not in sync in bucket " + b.name; }
 
-/// A vacated member counts while it shares a partition with others, because their quorums then count on it.
+/// A vacated member counts while it votes or shares a partition with others, because their quorums then count on it.
 bool is_counted_on(const ring& ring, const member& m) {
-  return !m.is_vacated() || any_of(ring.buckets, [&](const bucket& b) {
+  return !m.is_vacated() || m.votes() || any_of(ring.buckets, [&](const bucket& b) {
     auto used = partitions_in_use(ring, b);
     return b.n > 1 && any_of(used, [&](partition_id p) { return ring.owns(m.id, p, b); });
   });

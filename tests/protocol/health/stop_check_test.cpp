@@ -161,6 +161,8 @@ TEST_F(StopCheck, NobodyWaitsForAVacatedMember) {
   EXPECT_EQ(now(), reasons{});
   disks.levels[node_id{3}] = disk_level::exhausted;
   EXPECT_EQ(now(), reasons{});
+  cluster.members.back().state = member_state::returned;
+  EXPECT_EQ(now(), reasons("", "d is down")) << "it votes again";
 }
 
 TEST_F(StopCheck, AVacatedMemberCountsWhileItStillSharesAPartition) {
