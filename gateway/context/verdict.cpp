@@ -94,6 +94,8 @@ private:
     return x.contains(field) ? std::optional{number_in(x, field)} : std::nullopt;
   }
 
+  static bool is_relayed(const json& m) { return text_in(m, "why").contains("requests go through"); }
+
   bool is_dialling() const {
     return any_of(members_, [](const json& m) { return m.contains("awaited"); });
   }
@@ -107,6 +109,10 @@ private:
       add_field(level::failing, "cause", "no majority");
     else
       add_field(level::warning, "blocked", "a change is blocked");
+    if (none_of(members_, [&](const json& m) {
+          return (is_up(m) || is_relayed(m) || m.contains("awaited")) && field_in(m, "drained") != true;
+        }))
+      add(level::failing, "all members that are up are drained", "no client is served before `crema ctl undrain NODE`");
     if (none_of(members_, [this](const json& m) { return text_in(m, "name") == text_in(status_, "node"); }))
       add(level::failing, text_in(status_, "node") + " is no member of the cluster");
   }
@@ -126,7 +132,7 @@ private:
       auto is_lost = !zone.empty() && up_in_zone[zone] == 0;
       if (m.contains("awaited"))
         awaited.push_back(text_in(m, "name"));
-      else
+      else if (!is_relayed(m)) // add_member() names its link.
         groups[{is_lost ? zone : "", is_lost ? "" : text_in(m, "why")}].push_back(m);
       lacks_members_ = true;
     }
@@ -168,8 +174,8 @@ private:
     lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
     if (m.contains("unfit"))
       add(level::warning, name + " is unfit", text_in(m, "unfit"));
-    if (why.contains("requests go through") && text_in(m, "state") == "up")
-      add(level::warning, "the link to " + name + " is broken", why);
+    if (is_relayed(m) && (text_in(m, "state") == "up" || !(m.contains("slow") || m.contains("avoids_this_node"))))
+      add(level::warning, "the link to " + name + " is broken", why, age_in(m, "down_ms"));
     if (field_in(m, "drained") == true)
       add(level::warning, name + " is drained", "it serves no clients until `crema ctl undrain " + name + "`");
     if (field_in(m, "at_maxclients") == true)
@@ -350,7 +356,7 @@ private:
     for (const auto& [trouble, names] : by_trouble)
       found_.push_back({level::warning, brief_of[trouble], buckets_in_words(names, buckets.size()) + ": " + trouble});
     if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
-      add(level::warning, "replicas are catching up",
+      add(level::warning, "some replicas are behind",
           "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
   }
 

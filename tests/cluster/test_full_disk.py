@@ -302,7 +302,7 @@ class FullDisk(ClusterCase):
         self.assertEqual((done.returncode, "n3 has no room" in done.stderr), (1, True), done.stdout + done.stderr)
         status = n1.status()
         self.assertEqual([b["copies_live"] for b in status["buckets"]], [2] * len(BUCKETS))
-        self.assertNotIn("replicas are catching up", str(status["verdict"]))
+        self.assertNotIn("some replicas are behind", str(status["verdict"]))
         n3.disk.free()
         self.assertEqual(n1.ctl("sync-point", "--timeout", int(SOON), timeout=2 * SOON).returncode, 0)
 

@@ -54,6 +54,18 @@ TEST_F(Verdict, NamesASlowLinkBetweenTwoOthersUnlessOneOfThemIsTheCause) {
   EXPECT_EQ(first_line(), "warning: n3 is slow; all buckets still serve");
 }
 
+TEST_F(Verdict, DoesNotCallAMemberDownThatRequestsReach) {
+  take_down(1);
+  status["members"][1]["why"] = "no heartbeat; requests go through n3";
+  EXPECT_EQ(first_line(), "warning: the link to n2 is broken; all buckets still serve");
+}
+
+TEST_F(Verdict, FailsIfOnlyDrainedMembersAreUp) {
+  for (auto& m : status["members"])
+    m["drained"] = true;
+  EXPECT_EQ(verdict_of(status)["level"], "failing");
+}
+
 TEST_F(Verdict, GivesALostZoneOneLine) {
   take_down(4);
   EXPECT_EQ(first_line(), "warning: n5 is down; all buckets still serve");
@@ -149,7 +161,7 @@ TEST_F(Verdict, TellsOfAnotherZoneWhoseLastNodeLacksALocalQuorum) {
 
 TEST_F(Verdict, DoesNotCallMissingCopiesWell) {
   status["buckets"][1]["copies_live"] = 2;
-  EXPECT_EQ(first_line(), "warning: replicas are catching up; all buckets still serve");
+  EXPECT_EQ(first_line(), "warning: some replicas are behind; all buckets still serve");
 }
 
 TEST_F(Verdict, TakesAnyJson) {

@@ -34,6 +34,8 @@ function stateOf(m) {
     return ["warn", "! leaves this node out"];
   if (m.awaited)
     return ["warn", "! not linked yet"];
+  if (m.state !== "up" && m.why?.includes("requests go through"))
+    return ["warn", `! no direct link for ${duration(m.down_ms)}`];
   if (m.state !== "up")
     return ["bad", m.state === "down" ? `✕ down for ${duration(m.down_ms)}` : "✕ not seen"];
   if (m.unfit)

@@ -81,9 +81,9 @@ function showRing() {
       element("text", {y: 0}, many(partitions.length, "partition")),
       element("text", {y: 11, class: "minor"}, `${many(bands, "copy", "copies")} ${down.length > 0 ? "wanted" : "each"}`));
     $("ring-hint").textContent = [
-      "Around the circle: the partitions, as wide as their data, with their owners from the outside in.",
+      "Around the circle: the partitions, with their owners from the outside in. Each is as wide as its share of the data, if a sharded bucket's keys are spread evenly.",
       hasLabels ? "Each zone has a colour, and the names are those of the first owners." : "",
-      down.length > 0 ? "Hatched: the owner is down." : "", moves ? "Outer line: gets a new owner." : "",
+      down.length > 0 ? "Hatched: the owner is down, or not linked to this node." : "", moves ? "Outer line: gets a new owner." : "",
       "Choose a member to see its partitions alone."].filter(x => x).join(" ");
   });
 }
