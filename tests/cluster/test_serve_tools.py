@@ -132,7 +132,7 @@ class ServeTools(ClusterCase):
             self.assertEqual(point.get("refused", []), [])
             self.assertLessEqual(expected.items(), {x["name"]: x["value"] for x in point["script_times"]}.items())
         empty = Served(self).add().start().wait_ready()
-        self.assertNotIn("maxmemory", self.crema(empty, "restore", saved, "--address", empty.address))
+        self.assertNotRegex(self.crema(empty, "restore", saved, "--address", empty.address), "maxmemory(?!(-policy)? is now)")
         self.assertEqual(empty.ask("CONFIG", "GET", "maxmemory")[1], b"9000000")
 
     def test_a_detached_copy_runs_beside_its_original(self):

@@ -27,6 +27,7 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
     replica_.tally.lease_waits += serves() && !keys_.open.is_flushing() && !replica_.is_held ? 1 : 0;
     return wait_reason::lease;
   }
+  log_repair(); // Before a backup can ask what has changed.
   std::optional<lock_table::acting_as> intruder;
   if (const auto& pause = participant_.pause(); planted(bug::write_passes_paused_attempt) && pause && pause->attempt)
     intruder.emplace(keys_.locks, *pause->attempt);
@@ -260,8 +261,10 @@ transaction_outbox primary::take_transactions(lease_instant now) {
 
 void primary::log_repair() {
   if (serves() && !keys_.open.is_flushing() && std::exchange(replica_.has_unlogged_repair, false) &&
-      replica_.settings.changes.is_on())
+      replica_.settings.changes.is_on()) {
     keys_.open.remove_record(std::string{repair_mark_name});
+    keys_.views.note_repair(replica_.copy.last());
+  }
 }
 
 feed_mark primary::mark(lease_instant now) {

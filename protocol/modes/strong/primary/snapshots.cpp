@@ -5,6 +5,7 @@
 #include "commands/export.hpp"
 #include "commands/table.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/log/logged_names.hpp"
 #include "protocol/modes/strong/primary/snapshot_records.hpp"
 
 #include <algorithm>
@@ -77,8 +78,11 @@ reply snapshots::run(const arguments& args, log_store& store, const log_copy& co
     return export_key(*x, args[3], static_cast<uint64_t>(*cursor));
   if (args.size() == 4 && iequals(args[1], "names"))
     return list_records(x->scan, x->counts, args[3], has_shortfall_);
-  if (args.size() == 4 && iequals(args[1], "changed"))
+  if (args.size() == 4 && iequals(args[1], "changed")) {
+    if (!args[3].empty() && unmarked_upto_ && x->at <= *unmarked_upto_)
+      return reply::error(std::string{"TOOOLD "} + in_words(feed_loss::repaired));
     return list_changed(copy, x->at, x->counts.value_or(partition_counts{}).keys, args[3]);
+  }
   if (iequals(args[1], "records"))
     return read_records(x->scan, {args.begin() + 3, args.end()});
   return fetches || iequals(args[1], "read") ? read(*x, args, fetches) : commands::to_reply(commands::syntax_error());

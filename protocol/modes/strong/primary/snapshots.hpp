@@ -47,6 +47,8 @@ public:
   reply run(const arguments& args, log_store& store, const log_copy& copy, uint64_t term, uint64_t now_ms);
   /// True once after such a failure.
   bool take_shortfall() { return std::exchange(has_shortfall_, false); }
+  /// The entry after `last` has a repair mark. Snapshots up to `last` may show the repaired keys without that entry.
+  void note_repair(position last) { unmarked_upto_ = last; }
   /// As list_keys(). Nothing: the snapshot has ended.
   std::optional<listed_page> list_range(const std::string& id, const listed_range& range, page_limits most,
                                         std::string_view type, work_meter& meter);
@@ -73,6 +75,7 @@ private:
   std::vector<held> open_; ///< Oldest first.
   uint64_t& opened_;
   bool has_shortfall_ = false;
+  std::optional<position> unmarked_upto_;
 };
 
 } // namespace crema::protocol::strong
