@@ -24,6 +24,8 @@ json brief_members(std::vector<json> members) {
     m["address"] = address_text(text_in(m, "host"), static_cast<unsigned>(number_in(m, "resp_port")));
     if (m.contains("down_ms") && m.contains("avoids_this_node"))
       m["state"] = "leaves this node out";
+    else if (m.contains("down_ms") && text_in(m, "why").contains("requests go through"))
+      m["state"] = "no direct link";
     else if (m.contains("down_ms") && m.contains("primaries")) // The ring names it until the failover.
       m["primaries"] = 0;
     if (m.contains("slow"))

@@ -43,8 +43,11 @@ public:
       round_trips.push_back(took);
     std::sort(round_trips.begin(), round_trips.end());
     auto median = round_trips.empty() ? std::chrono::nanoseconds{} : round_trips[(round_trips.size() - 1) / 2];
-    return {env_->shared->disks.own_state().room,
-            static_cast<uint64_t>(env_->shared->leases.sync_times_of(env_->self).recent / std::chrono::milliseconds{1}),
+    auto sync = env_->shared->leases.sync_times_of(env_->self).recent;
+    if (auto now = env_->own_time(), began = env_->shared->leases.oldest_sync().value_or(now);
+        now - began > protocol::strong::lease_times::sync_max) // A sync that hangs has no duration yet.
+      sync = std::max<std::chrono::nanoseconds>(sync, now - began);
+    return {env_->shared->disks.own_state().room, static_cast<uint64_t>(sync / std::chrono::milliseconds{1}),
             static_cast<uint64_t>(median / std::chrono::microseconds{1})};
   }
   std::set<std::string> slow_peers() const override {

@@ -96,6 +96,13 @@ private:
 
   static bool is_relayed(const json& m) { return text_in(m, "why").contains("requests go through"); }
 
+  /// Such a node may have missed the failovers that the others have made without it.
+  bool is_unfit_itself() const {
+    return any_of(members_, [this](const json& m) {
+      return m.contains("unfit") && text_in(m, "name") == text_in(status_, "node");
+    });
+  }
+
   bool is_dialling() const {
     return any_of(members_, [](const json& m) { return m.contains("awaited"); });
   }
@@ -284,7 +291,8 @@ private:
     };
     name_list parts;
     if (!text_in(strong, "without_quorum").empty())
-      parts.push_back("no quorum, so requests fail for " + keys("without_quorum"));
+      parts.push_back((is_unfit_itself() ? "requests at this node fail for " : "no quorum, so requests fail for ") +
+                      keys("without_quorum"));
     if (!text_in(strong, "read_only").empty())
       parts.push_back("too few owners are in sync, so writes fail for " + keys("read_only"));
     auto cure = text_in(strong, "waits_for");
@@ -423,14 +431,15 @@ private:
     for (const auto& x : found_)
       if (x.rank != level::note && !x.brief.empty())
         causes.push_back(x.brief);
-    auto effect = !failing_.empty()     ? "requests fail in " + (fails_everywhere_ && failing_.size() > 1
-                                                                     ? "all buckets"
-                                                                     : buckets_in_words(failing_, SIZE_MAX))
-                  : has(level::failing) ? "some requests may be refused"
-                  : status_.contains("clients_paused") ? text_in(status_, "clients_paused") + " wait"
-                  : !waiting_.empty()     ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
-                  : runs_with_lost_keys() ? "only partitions with enough sound replicas serve"
-                                          : "all buckets still serve";
+    auto effect =
+        !failing_.empty()
+            ? (is_unfit_itself() ? "requests at this node fail in " : "requests fail in ") +
+                  (fails_everywhere_ && failing_.size() > 1 ? "all buckets" : buckets_in_words(failing_, SIZE_MAX))
+        : has(level::failing)                ? "some requests may be refused"
+        : status_.contains("clients_paused") ? text_in(status_, "clients_paused") + " wait"
+        : !waiting_.empty()                  ? "requests wait for a failover in " + buckets_in_words(waiting_, SIZE_MAX)
+        : runs_with_lost_keys()              ? "only partitions with enough sound replicas serve"
+                                             : "all buckets still serve";
     if (!causes.empty())
       return fmt::format("{}{}; {}", causes.front(),
                          causes.size() > 1 ? ", and " + counted(causes.size() - 1, "more problem") : "", effect);

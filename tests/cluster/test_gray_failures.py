@@ -34,6 +34,7 @@ class BrokenLink(ClusterCase):
         network.drop(nodes.index(near), [nodes.index(far)])
         wait_until(lambda: f"requests go through {third.name}" in near.ctl("status").stdout, SETTLES, "there is a route")
         wait_until(lambda: any(x.name in lagging(near) for x in (near, far)), SETTLES, "one end of the link is left out")
+        self.assertIn("no direct link", near.ctl("status").stdout)
         self.assertIn("to be repaired", near.status()["strong"][0]["waits_for"])
         self.assertEqual([near.ask("INCR", "k") for _ in range(3)], [1, 2, 3])
         keys = {f"k{i}".encode() for i in range(40)}

@@ -60,6 +60,13 @@ TEST_F(Verdict, DoesNotCallAMemberDownThatRequestsReach) {
   EXPECT_EQ(first_line(), "warning: the link to n2 is broken; all buckets still serve");
 }
 
+TEST_F(Verdict, OfAnUnfitNodeSpeaksOnlyForThatNode) {
+  status["members"][0]["unfit"] = "its disk hangs";
+  status["strong"][0]["without_quorum"] = "0-7";
+  EXPECT_TRUE(first_line().ends_with("requests at this node fail in bucket shop")) << first_line();
+  EXPECT_FALSE(findings().dump().contains("no quorum"));
+}
+
 TEST_F(Verdict, FailsIfOnlyDrainedMembersAreUp) {
   for (auto& m : status["members"])
     m["drained"] = true;

@@ -4,6 +4,8 @@
 const colours = ["#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#b8a800", "#8a8f98"];
 let marked = null; // The member that the graphs and the ring single out.
 
+const isRelayed = m => (m.why ?? "").includes("requests go through");
+
 /// The members by zone and name, with what this node sees of them. If there are more than colours, a zone has one.
 function membersOf({status, topology}) {
   const seen = new Map(status.members.map(x => [x.name, x]));
@@ -34,7 +36,7 @@ function stateOf(m) {
     return ["warn", "! leaves this node out"];
   if (m.awaited)
     return ["warn", "! not linked yet"];
-  if (m.state !== "up" && m.why?.includes("requests go through"))
+  if (m.state !== "up" && isRelayed(m))
     return ["warn", `! no direct link for ${duration(m.down_ms)}`];
   if (m.state !== "up")
     return ["bad", m.state === "down" ? `✕ down for ${duration(m.down_ms)}` : "✕ not seen"];
@@ -71,7 +73,7 @@ function showChoices(id, members) {
       showGraphs();
       showRing();
       $(id).querySelector("[aria-pressed=true]")?.focus();
-    }, swatch(m.colour), m.name + (m.state === "up" || m.avoids_this_node ? "" : " (down)"));
+    }, swatch(m.colour), m.name + (m.state === "up" || m.avoids_this_node || isRelayed(m) ? "" : " (down)"));
     $(id).replaceChildren(...zones.map(zone => element("div", {},
       ...(zones.length > 1 || zone ? [element("h3", {}, zone ? `Zone ${zone}` : "No zone")] : []),
       ...members.filter(x => x.zone === zone).map(choice))));
