@@ -40,7 +40,7 @@ struct serve_record {
   std::vector<config::address> members; ///< The peer addresses of the other members.
   std::optional<std::string> password;  ///< A hash of the last --requirepass, or empty. Absent before the first start.
   std::map<std::string, std::string> settings; ///< The last lines for settings and users (settings_merge.hpp).
-  /// The values that those lines have got in the cluster since this node read them, oldest first.
+  /// The cluster's values of each setting and user since this node last read its configuration, oldest first.
   std::map<std::string, std::vector<std::string>> later_values;
   std::vector<std::string> users; ///< Only from older releases: the users of the last start.
   std::string users_hash;         ///< A hash of their rules.

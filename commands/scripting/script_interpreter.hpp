@@ -35,7 +35,8 @@ public:
   bool worn() const;
   /// Makes it usable again after run() has passed on what redis.call threw.
   void recover();
-  /// Gives the library new local variables, unless its last call had the same `stamp`. Nothing: in any case.
+  /// Gives the library new local variables, unless its last call had the same `stamp`: the scope and the runner's
+  /// generation. Without a stamp, the variables are always reset.
   void reset_library(const std::string& code, std::optional<std::pair<uint64_t, uint64_t>> stamp);
 
 private:

@@ -28,8 +28,8 @@ struct transaction {
   protocol::strong::queued_commands commands; ///< For the primary.
   std::vector<size_t> pops; ///< The places of the commands that pop, and of the scripts that may write.
   bool has_script = false;
-  std::set<std::string> scripts;    ///< The digests of the scripts whose text `commands` has since it became large.
-  size_t repeated_script_bytes = 0; ///< The size of the texts that `commands` gives by those digests.
+  std::set<std::string> scripts;    ///< In a large transaction: the SHA-1 of each script whose text is queued.
+  size_t repeated_script_bytes = 0; ///< The total size of the scripts that are queued as a SHA-1 only.
   bool follower_read = true;        ///< A backup may answer all of `commands`.
   std::vector<own_command> own;
   std::string first_key; ///< Says which primary.

@@ -25,8 +25,8 @@ std::string address_of_page(const environment& env) {
   return address_text(o.http.host == "0.0.0.0" || o.http.host == "::" ? self->host : o.http.host, o.http.port);
 }
 
-/// The newest ones, and the slowest of the others. The slow log has the commands of Redis clients, and the traces have
-/// the requests over HTTP.
+/// The newest slow requests, and the slowest older ones. The slow log has the commands of Redis clients, and the traces
+/// have the requests over HTTP.
 std::vector<shared_slow_request> notable_slow_requests(const diagnostic_logs& logs) {
   constexpr size_t newest = 10, slowest = 5, count_max = 1000, text_max = 200;
   std::vector<shared_slow_request> all;

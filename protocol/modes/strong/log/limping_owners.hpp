@@ -15,11 +15,11 @@ namespace crema::protocol::strong {
 
 class limping_owners {
 public:
-  /// Owners whose disks are full are in neither of the first two sets.
+  /// `owners` and `in_sync` exclude the nodes whose disks are full.
   struct nodes {
-    const std::set<node_id>& owners; ///< Those that the partition is to have.
+    const std::set<node_id>& owners; ///< The next owners during a change; otherwise the current owners.
     const std::set<node_id>& in_sync;
-    const std::set<node_id>& new_owners; ///< They are never left out, so that a change can give them their copies.
+    const std::set<node_id>& new_owners; ///< Owners that a change adds. None counts as limping.
   };
 
   /// @param keep the number of owners that must stay in sync; more than there are: no owner counts as limping.

@@ -156,9 +156,9 @@ private:
   bool is_slow(node_id node) const { return leases_.pace_of(node).peer >= peer_pace::slow; }
   /// True if fewer owners than writes need are in sync and not slow.
   bool lacks_quick_owners() const;
-  /// True if the link to the owner allows it to join the in-sync set, or to become the primary.
   /// True if the node has a whole copy, and gets each new entry.
   bool is_following(node_id node) const;
+  /// True if the link to the owner allows it to join the in-sync set, or to become the primary.
   bool has_fit_link(node_id node, lease_instant now) const;
   bool may_read_until(lease_instant then) const;
   bool needs_an_epoch(lease_instant now) const;
