@@ -69,6 +69,7 @@ struct node_env {
   void record(protocol::event x) const { on_event ? on_event(std::move(x)) : log->info("{}", x.text); }
   uint64_t wall_ms() const { return wall_micros() / 1000; }
   bool time_is_confirmed() const { return !shared->clock || shared->clock->is_confirmed(); }
+  bool time_is_disputed() const { return shared->clock && shared->clock->is_disputed(); }
   /// True if all linked peers accept timestamps that are far ahead of their clocks.
   bool any_time_is_taken() const { return shared->clock && !shared->clock->drift_is_bounded(); }
   /// The time against which hybrid clocks check the timestamps of other nodes.

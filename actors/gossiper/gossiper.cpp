@@ -197,11 +197,14 @@ void set_members(gossiper_self self, const protocol::ring& ring) {
   auto& clock = env.shared.write().clock;
   if (!clock)
     return;
-  std::vector<node_id> others;
-  for (const auto& m : ring.members)
-    if (m.id != env.self && !m.is_vacated())
+  std::vector<node_id> others, vacated;
+  for (const auto& m : ring.members) {
+    if (m.id != env.self)
       others.push_back(m.id);
-  clock->set_others(others);
+    if (m.is_vacated())
+      vacated.push_back(m.id);
+  }
+  clock->set_others(others, vacated);
 }
 
 void on_peers_changed(gossiper_self self) {

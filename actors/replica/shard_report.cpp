@@ -17,7 +17,8 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   tombstones_.note_absence(request.absent);
   pages_.forget_abandoned();
   feed_.age_logs();
-  auto wall = env_->wall_micros();
+  // An unconfirmed time may be hours ahead, and would then take the timestamps of all members with it.
+  auto wall = env_->time_is_confirmed() ? env_->wall_micros() : 0;
   for (auto time : {request.newest_at_peers, request.newest_here, clock_.stored_time()})
     clock_.observe(time);
   // Time passes also when nobody writes, if a due entry waits for it.

@@ -8,9 +8,9 @@ namespace crema {
 node_clock::node_clock(source wall, source steady)
     : wall_(std::move(wall)), steady_(std::move(steady)), ahead_(wall_() - steady_()) {}
 
-void node_clock::set_others(const std::vector<node_id>& others) {
+void node_clock::set_others(const std::vector<node_id>& others, const std::vector<node_id>& vacated) {
   std::lock_guard lock{mutex_};
-  time_.set_others(others);
+  time_.set_others(others, vacated);
 }
 
 void node_clock::heard(node_id from, const protocol::told_time& theirs, uint64_t round_trip) {
@@ -23,6 +23,7 @@ node_clock::comparison node_clock::look() {
   auto wall = wall_(), steady = steady_();
   auto time = steady + static_cast<uint64_t>(time_.look(wall, steady));
   ahead_.store(time - steady, std::memory_order_relaxed);
+  disputed_.store(time_.is_disputed(), std::memory_order_relaxed);
   confirmed_.store(time_.is_confirmed(), std::memory_order_release);
   return {{wall, time_.is_agreed() ? time : 0}, static_cast<int64_t>(wall - time)};
 }

@@ -23,7 +23,7 @@ public:
   /// Microseconds since 1970.
   uint64_t now() const { return steady_() + ahead_.load(std::memory_order_relaxed); }
 
-  void set_others(const std::vector<node_id>& others);
+  void set_others(const std::vector<node_id>& others, const std::vector<node_id>& vacated);
   void heard(node_id from, const protocol::told_time& theirs, uint64_t round_trip);
   struct comparison {
     protocol::told_time told; ///< For other nodes.
@@ -37,6 +37,8 @@ public:
   }
   /// protocol::cluster_time::is_confirmed. Ask before now(), which may jump at the moment when this becomes true.
   bool is_confirmed() const { return confirmed_.load(std::memory_order_acquire); }
+  /// protocol::cluster_time::is_disputed.
+  bool is_disputed() const { return disputed_.load(std::memory_order_relaxed); }
 
   /// Does some member speak version 13 or an older one? It refuses times that are far ahead of its clock
   /// (protocol/data/hybrid_clock.hpp).
@@ -46,7 +48,7 @@ public:
 private:
   source wall_, steady_;
   std::atomic<uint64_t> ahead_; // Of the steady clock; modulo 2^64.
-  std::atomic<bool> confirmed_{false};
+  std::atomic<bool> confirmed_{false}, disputed_{false};
   std::atomic<bool> drift_is_bounded_{false};
   mutable std::mutex mutex_; // For what follows.
   protocol::cluster_time time_;

@@ -74,6 +74,16 @@ bool has_increment(std::string_view intent) {
   return content.has_increment();
 }
 
+bool has_later_deadline(std::string_view intent, uint64_t now_ms) {
+  slot_content content;
+  for (slot_reader in{intent}; in.more() && in.slot().name.kind == slot_kind::expiry; in.next()) {
+    in.decode(content);
+    if (any_of(content.cells, [now_ms](const cell& x) { return x.id.counter == 0 && deadline_in(x) > now_ms; }))
+      return true;
+  }
+  return false;
+}
+
 std::string purge_intent() { return slot_writer{{form::intent, {}, {}, {}, ""}}.take(); }
 
 } // namespace crema::protocol::convergent

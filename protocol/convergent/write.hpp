@@ -78,6 +78,8 @@ private:
 /// True if an intent or a delta has a value, a member or an increment.
 bool adds_content(std::string_view intent_or_delta);
 bool has_increment(std::string_view intent);
+/// True if an intent writes an expiry that ends after `now_ms`.
+bool has_later_deadline(std::string_view intent, uint64_t now_ms);
 
 /// What the owner adds to an intent.
 struct assignment {

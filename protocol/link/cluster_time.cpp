@@ -37,10 +37,12 @@ bool is_bounded(std::vector<int64_t> clocks, size_t members) {
 
 } // namespace
 
-void cluster_time::set_others(const std::vector<node_id>& others) {
+void cluster_time::set_others(const std::vector<node_id>& others, const std::vector<node_id>& vacated) {
   std::map<node_id, member> kept;
-  for (auto id : others)
+  for (auto id : others) {
     kept[id] = others_[id];
+    kept[id].is_vacated = std::ranges::contains(vacated, id);
+  }
   others_ = std::move(kept);
 }
 
@@ -59,9 +61,10 @@ void cluster_time::heard(node_id from, const told_time& theirs, uint64_t round_t
 int64_t cluster_time::look(uint64_t wall, uint64_t steady) {
   std::vector<int64_t> clocks{static_cast<int64_t>(wall - steady)}; // The own one first.
   std::vector<int64_t> times;                                       // That others go by.
-  size_t members = 1;
+  size_t members = 1, voters = 1;
   for (const auto& [id, x] : others_) {
     members += x.tells ? 1 : 0;
+    voters += x.tells && !x.is_vacated ? 1 : 0;
     if (!x.tells || !x.told || steady - x.told->heard_at >= believed_after)
       continue;
     clocks.push_back(x.told->wall);
@@ -72,20 +75,24 @@ int64_t cluster_time::look(uint64_t wall, uint64_t steady) {
     agreed_ = true;
     return ahead_ = clocks.front();
   }
-  bounded_ = !agreed_ && is_bounded(clocks, members);
-  auto most = most_of(clocks, members);
   if (agreed_)
-    go_on(clocks.front(), most, std::move(times), steady);
+    go_on(clocks.front(), most_of(clocks, members), std::move(times), steady);
   else
-    begin(clocks, most, std::move(times));
+    begin(clocks, members, voters, std::move(times));
   return ahead_;
 }
 
 /// A node that has just started takes the time of those that have one. Where all clocks differ, everybody takes the
-/// middle one.
-void cluster_time::begin(const std::vector<int64_t>& clocks, std::optional<int64_t> most, std::vector<int64_t> times) {
+/// middle one. A majority of the members that are not vacated is enough unless a clock contradicts it.
+void cluster_time::begin(const std::vector<int64_t>& clocks, size_t members, size_t voters,
+                         std::vector<int64_t> times) {
+  auto [earliest, latest] = std::ranges::minmax(clocks);
+  auto counted = latest - earliest <= confirming ? voters : members;
+  auto most = most_of(clocks, counted);
   agreed_ = most || !times.empty();
-  ahead_ = !times.empty() ? middle_of(std::move(times)) : most ? *most : middle_of(clocks);
+  bounded_ = is_bounded(clocks, counted);
+  disputed_ = !is_confirmed() && clocks.size() < members && latest - earliest > static_cast<int64_t>(believed_after);
+  ahead_ = !times.empty() ? middle_of(std::move(times)) : most ? *most : disputed_ ? earliest : middle_of(clocks);
   if (agree(clocks.front(), ahead_))
     ahead_ = clocks.front();
 }

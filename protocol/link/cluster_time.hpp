@@ -6,6 +6,7 @@
 //   12:00       12:00  14:00    12:00
 //   14:00       14:00  14:00    12:00 if it was that a moment ago; 14:00 if they still say so in a minute
 //   14:00       12:00           12:00 if it was that a moment ago: one clock proves nothing against another
+//   14:00       12:00  silent   12:00 after a start, and disputed: the earlier one expires no key too soon
 //
 // Between two looks at the clocks a steady one carries the time, one that cannot be set.
 //
@@ -41,7 +42,8 @@ public:
   static constexpr int64_t confirming = 5'000'000;
 
   /// The members beside this node; what others told is forgotten.
-  void set_others(const std::vector<node_id>& others);
+  /// @param vacated those of them that a start does not wait for. They still count against wrong clocks.
+  void set_others(const std::vector<node_id>& others, const std::vector<node_id>& vacated = {});
   /// @param round_trip what a message takes to `from` and back. What takes longer than `close` is of no use.
   /// @param steady here and below: microseconds by a clock of this host that never jumps.
   void heard(node_id from, const told_time& theirs, uint64_t round_trip, uint64_t steady);
@@ -53,6 +55,9 @@ public:
   bool is_agreed() const { return agreed_; }
   /// True if the clocks of most members bear the time out. Until then nothing irreversible may depend on it.
   bool is_confirmed() const { return agreed_ || bounded_; }
+  /// True if the time is unconfirmed, and the clocks that were heard are over a minute apart. It is then the earliest
+  /// of them, so nothing expires too early. A deadline that is counted from it could.
+  bool is_disputed() const { return disputed_; }
 
 private:
   struct clocks { // Ahead of the steady clock of this host by so much.
@@ -62,14 +67,16 @@ private:
   };
   struct member {
     bool tells = true; // Its release tells of its clocks.
+    bool is_vacated = false;
     std::optional<clocks> told;
   };
-  void begin(const std::vector<int64_t>& clocks, std::optional<int64_t> most, std::vector<int64_t> times);
+  void begin(const std::vector<int64_t>& clocks, size_t members, size_t voters, std::vector<int64_t> times);
   void go_on(int64_t own, std::optional<int64_t> most, std::vector<int64_t> times, uint64_t steady);
 
   std::map<node_id, member> others_;
   bool agreed_ = false;
-  bool bounded_ = false;        // Most clocks say that it is hardly later, and most that it is hardly earlier.
+  bool bounded_ = false; // Most clocks say that it is hardly later, and most that it is hardly earlier.
+  bool disputed_ = false;
   int64_t ahead_ = 0;           // The time, compared with the steady clock.
   std::optional<int64_t> most_; // What most clocks said at the last look,
   uint64_t most_since_ = 0;     // and since when.

@@ -86,6 +86,14 @@ def amount(full, short):
     return short if os.environ.get("CREMA_SHORT") else full
 
 
+def moved_clock(directory, seconds=0):
+    """-> the environment of a process whose clock is ahead by the number of seconds in the file `directory`/skew."""
+    library = directory / "move_clock.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("move_clock.c")], check=True)
+    (directory / "skew").write_text(str(seconds))
+    return {"LD_PRELOAD": str(library), "SKEW_FILE": str(directory / "skew")}
+
+
 def child_setup(namespace=None):
     """Runs in a child before exec: it dies with the thread that started it, so start nodes from the main thread only."""
     def setup():

@@ -1,14 +1,13 @@
 """A backup, restore or load that continues an interrupted one gives the same result as one that was not interrupted."""
 
 import os
-import pathlib
 import re
 import shlex
 import signal
 import subprocess
 import unittest
 
-from harness import BINARY, SANITIZED, wait_until
+from harness import BINARY, SANITIZED, moved_clock, wait_until
 from test_backup_coverage import SETTLES, CoverageCase, named
 
 APP = {"name": "app", "db": 0, "mode": "strong", "n": 1, "transactions": "bucket"}
@@ -130,10 +129,7 @@ class Backups(ResumedCase):
     @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
     def test_a_wrong_clock_of_the_tool_drops_no_keys(self):
         node = self.cluster(1, buckets=[FED], partitions=8)["n1"]
-        library, skew = node.cluster.directory / "move_clock.so", node.cluster.directory / "skew"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("move_clock.c")], check=True)
-        skew.write_text("7200")
         self.assertEqual(node.ask("SET", "session", 1, "EX", 3600), "OK")
-        for environment in ({}, {"LD_PRELOAD": str(library), "SKEW_FILE": str(skew)}, {}):
+        for environment in ({}, moved_clock(node.cluster.directory, 7200), {}):
             self.backup([node], "--keep", 1, environment=environment)
         self.assertEqual(self.restored(node, "carts"), {"session"})

@@ -1,12 +1,10 @@
 """Nodes whose hosts show a wrong time: what is written through them neither wins for hours nor is gone at once."""
 
-import pathlib
 import shutil
-import subprocess
 import time
 import unittest
 
-from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, moved_clock, wait_until
 
 HOUR = 3600
 
@@ -14,16 +12,10 @@ HOUR = 3600
 @unittest.skipIf(shutil.which("cc") is None, "no C compiler")
 @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
 class Clocks(ClusterCase):
-    def setUp(self):
-        self.library = self.directory() / "move_clock.so"
-        source = pathlib.Path(__file__).with_name("move_clock.c")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", self.library, source], check=True)
-
     def cluster_with_clocks(self, ahead=0, **fields):
         """Three nodes. The clock of n2 is moved by what move() says, at first by `ahead` seconds."""
         cluster = self.cluster(start=False, **fields)
-        self.move(cluster, ahead)
-        cluster["n2"].environment = {"LD_PRELOAD": str(self.library), "SKEW_FILE": str(cluster.directory / "skew")}
+        cluster["n2"].environment = moved_clock(cluster.directory, ahead)
         return cluster.start()
 
     def move(self, cluster, seconds):
@@ -50,6 +42,45 @@ class Clocks(ClusterCase):
         self.assertIn("clocks", node.status()["strong"][0]["waits_for"])
         cluster["n3"].start()
         self.assert_everywhere(cluster, ("GET", "lock"), lambda reply: reply == b"mine", "the lock is still held")
+
+    def test_a_minority_with_a_fast_clock_neither_hides_a_key_nor_sets_an_expiry(self):
+        buckets = [{"name": rule, "db": db, "conflict": rule, "n": 4} for db, rule in enumerate(("lww", "siblings", "crdt"))]
+        cluster = self.cluster_with_clocks(size=4, buckets=[{**x, "r": 2, "w": 2} for x in buckets])
+        node = cluster["n1"]
+        for db in range(3):
+            self.assertEqual(node.ask("SET", "session", "mine", "EX", HOUR, db=db), "OK")
+        self.assertEqual(node.ctl("sync-point").returncode, 0)
+        cluster.stop()
+        self.move(cluster, 2 * HOUR)
+        node.start()
+        cluster["n2"].start()
+        wait_until(lambda: "the clock of this host is" in cluster["n2"].log_text().rpartition("has started")[2], 30 * SLOWNESS,
+                   "the clocks are compared")
+        for db in range(3):
+            wait_until(lambda db=db: cluster["n2"].ask("GET", "session", db=db) == b"mine", 30 * SLOWNESS, "the key is alive")
+            self.assert_error(node.ask("SET", "other", 1, "EX", HOUR, db=db), "NOQUORUM", "clocks")
+            self.assert_error(node.ask("EXPIRE", "session", 60, db=db), "NOQUORUM", "clocks")
+            self.assertEqual(node.ask("SET", "plain", 1, db=db), "OK")
+        cluster["n3"].start()
+        cluster["n4"].start()
+        wait_until(lambda: node.ask("EXPIRE", "session", 60) == 1, 30 * SLOWNESS, "a majority of the clocks agrees")
+
+    def test_a_fast_clock_that_starts_alone_does_not_move_the_timestamps_of_all(self):
+        cluster = self.cluster_with_clocks(buckets=[{"name": "carts", "db": 0, "conflict": "lww"}])
+        node, fast = cluster["n1"], cluster["n2"]
+        for i in range(100):
+            node.ask("KV.PUT", f"session{i}", "mine", "PX", HOUR * 1000, "W", "all")
+        cluster.stop()
+        self.move(cluster, 2 * HOUR)
+        fast.start()
+        wait_until(lambda: isinstance(fast.ask("KV.GET", "k", "R", 1), list), 30 * SLOWNESS, "the node serves alone")
+        time.sleep(2)  # Its replicas report once a second.
+        node.start()
+        cluster["n3"].start()
+        cluster.wait_ready()
+        self.assertEqual(node.ctl("sync-point").returncode, 0)
+        self.assertEqual(node.ask("SET", "k", "v"), "OK")
+        self.assertLess(node.ask("KV.GET", "k", "TIMES")[2][0] / 1e6, time.time() + HOUR)
 
     def test_later_writes_win_over_one_through_a_node_whose_clock_was_ahead(self):
         cluster = self.cluster_with_clocks()

@@ -2,7 +2,6 @@
 
 import functools
 import json
-import pathlib
 import select
 import shutil
 import socket
@@ -15,7 +14,7 @@ import urllib.request
 
 import resp
 import workload
-from harness import BINARY, SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SANITIZED, SLOWNESS, ClusterCase, moved_clock, wait_until
 
 CHANGE = 20.0 * SLOWNESS
 
@@ -274,11 +273,9 @@ class Clients(TlsCase):
     @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
     def test_an_expired_certificate_fails_the_stop_check(self):
         cluster = self.prepared(1)
-        node, library, skew = cluster["n1"], cluster.directory / "move_clock.so", cluster.directory / "skew"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("move_clock.c")], check=True)
+        node, skew = cluster["n1"], cluster.directory / "skew"
         self.use(cluster, node, clients="allow")
-        skew.write_text("0")
-        node.environment = {"LD_PRELOAD": str(library), "SKEW_FILE": str(skew)}
+        node.environment = moved_clock(cluster.directory)
         node.start().wait_ready()
         skew.write_text(str(900 * 86400))
         wait_until(lambda: "certificate has expired" in node.ctl("ok-to-stop").stderr, 30 * SLOWNESS, "the check names the certificate")

@@ -75,6 +75,8 @@ public:
     return run_again(answer.data);
   }
 
+  bool sets_deadline() const override { return request().expires_at > now_ms_; }
+
   void after_write(dot given) override {
     if (removes_ && has_siblings())
       also_replace(removed_);

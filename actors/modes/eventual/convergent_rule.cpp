@@ -190,6 +190,7 @@ public:
     op_.finish(std::move(reply_));
   }
 
+  bool sets_deadline() const override { return convergent::has_later_deadline(intent_, planned_.now_ms); }
   bool is_step() const override { return is_step_; }
   bool has_removed_part() const override { return has_removed_part_; }
   bool is_patient() const override { return context().now < patient_until_; }

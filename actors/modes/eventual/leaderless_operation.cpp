@@ -76,6 +76,10 @@ void leaderless_operation::start_write() {
   auto n = replicas.owners();
   if (!request.write.resolve(n, 1) || !request.write_owners.resolve(n, 0))
     return context_.refuse(*this, errc::no_quorum, fmt::format("W or PW is more than N {}", n));
+  if (context_.env->time_is_disputed() && rule().sets_deadline())
+    return context_.refuse(*this, errc::no_quorum,
+                           "an expiry needs the members' clocks to agree: set them (NTP), or start the members that "
+                           "are down. Nothing was written");
   replicas.reset(); // Late answers to the read are not awaited.
   auto needs_deadline = read.is_running() && !read.is_probe();
   writing_ = has_deadline_of_write_ = true;

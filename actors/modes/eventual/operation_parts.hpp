@@ -49,6 +49,8 @@ public:
 
   /// True if the write needs room on the disk.
   virtual bool adds_data() const = 0;
+  /// True if the write has a deadline that may have been counted from this node's time.
+  virtual bool sets_deadline() const { return false; }
   /// Makes the write replace these versions as well as those that it reads. They count as existing values.
   virtual void also_replace(const protocol::dot_clock& /*writes*/) {}
   virtual void prepare_put(node_id to, replica_op& op) = 0;

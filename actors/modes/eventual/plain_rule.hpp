@@ -11,6 +11,7 @@ public:
 
   result<next_step> after_read(const std::string& object) override;
   bool adds_data() const override;
+  bool sets_deadline() const override { return request().ttl_ms != 0; }
   void also_replace(const protocol::dot_clock& writes) override;
   void prepare_put(node_id to, replica_op& op) override;
   std::optional<result<next_step>> on_write_answer(node_id from, replica_answer& answer) override;

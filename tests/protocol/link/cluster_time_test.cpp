@@ -22,14 +22,15 @@ protected:
       node.look(now(own), steady);
     }
   }
-  void have_others(std::vector<std::optional<int64_t>> clocks) {
+  /// The last `vacated` of them are vacated.
+  void have_others(std::vector<std::optional<int64_t>> clocks, int vacated = 0) {
     others = std::move(clocks);
     agreed.resize(others.size());
     std::vector<node_id> ids;
     ids.reserve(others.size());
     for (size_t i = 0; i < others.size(); ++i)
       ids.push_back(node_id{static_cast<uint32_t>(i + 1)});
-    node.set_others(ids);
+    node.set_others(ids, {ids.end() - vacated, ids.end()});
   }
   uint64_t now(int64_t ahead) const { return noon + steady + static_cast<uint64_t>(ahead); }
   /// Of the time that the node goes by.
@@ -160,6 +161,44 @@ TEST_F(ClusterTime, TheMiddleOfThreeClocksIsConfirmed) {
   go_on();
   EXPECT_TRUE(node.is_confirmed());
   EXPECT_EQ(ahead(), 0);
+}
+
+TEST_F(ClusterTime, IsTheEarliestClockOfAMinorityThatDisagrees) {
+  own = 2 * hour;
+  have_others({0, std::nullopt});
+  go_on();
+  EXPECT_EQ(ahead(), 0);
+  EXPECT_TRUE(node.is_disputed());
+  others[1] = 0;
+  go_on();
+  EXPECT_FALSE(node.is_disputed());
+}
+
+TEST_F(ClusterTime, IsNotDisputedAloneOrWhereAllMembersAreHeard) {
+  have_others({std::nullopt});
+  go_on();
+  EXPECT_FALSE(node.is_disputed());
+  others = {hour};
+  go_on();
+  EXPECT_FALSE(node.is_disputed());
+}
+
+TEST_F(ClusterTime, VacatingMakesNoMajorityOfTwoWrongClocksOfFive) {
+  have_others({0, 0, std::nullopt, std::nullopt}, 2);
+  go_on();
+  EXPECT_TRUE(node.is_confirmed());
+  others[0] = others[1] = hour;
+  go_on(10 * minute);
+  EXPECT_EQ(ahead(), 0);
+
+  node = {};
+  have_others(others, 2);
+  go_on();
+  EXPECT_FALSE(node.is_confirmed()) << "nor after a start";
+  others[0] = std::nullopt;
+  others[1] = 0;
+  go_on(2 * minute);
+  EXPECT_TRUE(node.is_confirmed()) << "two of the three that are left suffice if no clock contradicts them";
 }
 
 } // namespace
