@@ -1,5 +1,7 @@
 #pragma once
 
+#include "base/hex.hpp"
+
 #include <string>
 #include <string_view>
 
@@ -8,11 +10,10 @@ namespace crema {
 /// A client's bytes for one line of the log: shortened, with control characters escaped.
 inline std::string printable(std::string_view bytes) {
   constexpr size_t bytes_max = 1024;
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
   for (unsigned char c : bytes.substr(0, bytes_max))
     if (c < ' ' || c == 0x7F)
-      text += {'\\', 'x', digits[c / 16], digits[c % 16]};
+      text.append("\\x").append_range(hex_digits(c));
     else
       text += static_cast<char>(c);
   return bytes.size() > bytes_max ? text + "..." : text;

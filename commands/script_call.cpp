@@ -1,5 +1,6 @@
 #include "commands/script_call.hpp"
 
+#include "base/hex.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "commands/table.hpp"
@@ -14,29 +15,43 @@ namespace {
 constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro", "kv.named",
                                                        "kv.named_ro", "kv.eval", "kv.eval_ro"};
 
-} // namespace
-
-/// The mark, "r" or "-", "w" or "-", and the text in hexadecimal digits.
-std::string entry_of_pattern(const script_pattern& x) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string entry{script_call::pattern_mark, x.reads ? 'r' : '-', x.writes ? 'w' : '-'};
-  for (auto c : x.text)
-    entry += {digits[static_cast<uint8_t>(c) / 16], digits[static_cast<uint8_t>(c) % 16]};
-  return entry;
+std::optional<std::string> from_hex(std::string_view digits) {
+  constexpr int base = 16;
+  std::string text;
+  for (size_t i = 0; i < digits.size(); i += 2) {
+    auto byte = protocol::parse_whole<uint8_t>(digits.substr(i, 2), base);
+    if (!byte)
+      return std::nullopt;
+    text += static_cast<char>(*byte);
+  }
+  return text;
 }
 
-std::optional<script_pattern> pattern_in(std::string_view entry) {
+} // namespace
+
+bool key_pattern::grants(unsigned use) const {
+  using namespace key_use;
+  return (reads || (use & accesses) == 0) && (writes || (use & (updates | inserts | deletes)) == 0);
+}
+
+/// The mark, "r" or "-", "w" or "-", and the text in hexadecimal digits.
+std::string entry_of_pattern(const key_pattern& x) {
+  return std::string{script_call::pattern_mark, x.reads ? 'r' : '-', x.writes ? 'w' : '-'} + hex_of(x.text);
+}
+
+std::optional<key_pattern> pattern_in(std::string_view entry) {
   constexpr size_t head = 3;
   if (entry.size() < head || entry[0] != script_call::pattern_mark)
     return std::nullopt;
-  script_pattern x{{}, entry[1] == 'r', entry[2] == 'w'};
-  for (auto i = head; i < entry.size(); i += 2) {
-    auto byte = protocol::parse_whole<uint8_t>(entry.substr(i, 2), 16);
-    if (!byte)
-      return std::nullopt;
-    x.text += static_cast<char>(*byte);
-  }
-  return x;
+  return from_hex(entry.substr(head)).transform([entry](std::string text) {
+    return key_pattern{std::move(text), entry[1] == 'r', entry[2] == 'w'};
+  });
+}
+
+std::string entry_of_channel(std::string_view pattern) { return script_call::channel_mark + hex_of(pattern); }
+
+std::optional<std::string> channel_in(std::string_view entry) {
+  return entry.starts_with(script_call::channel_mark) ? from_hex(entry.substr(1)) : std::nullopt;
 }
 
 std::string name_of(const script_call& x) {

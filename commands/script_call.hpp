@@ -22,23 +22,32 @@ struct script_call {
   };
   /// Precedes a name in `denied` if the client's node does not have that command at all.
   static constexpr char disabled_mark = '-';
-  /// Precedes an encoded script_pattern in `denied`. With reach::declared, the script may also use the keys
+  /// Precedes an encoded key_pattern in `denied`. With reach::declared, the script may also use the keys
   /// that match it. Older primaries take it for an unknown command, and admit only the declared keys.
   static constexpr char pattern_mark = '~';
+  /// Precedes an encoded channel pattern in `denied`. If there is such an entry, the script may publish only on
+  /// channels that match one. An empty pattern matches none. The client's node checks again, for older primaries.
+  static constexpr char channel_mark = '&';
 
   reach keys = reach::all;
   bool read_only = false;
   std::vector<std::string> denied{}; ///< Commands that its user must not run.
   std::string function{};            ///< Not empty: the script is a library, and this function of it is called.
 };
-/// A key pattern of the script's user.
-struct script_pattern {
+/// A key pattern of a user.
+struct key_pattern {
   std::string text;
   bool reads = true, writes = true;
+
+  /// @param use bits of key_use.
+  bool grants(unsigned use) const;
+  friend bool operator==(const key_pattern&, const key_pattern&) = default;
 };
-/// An entry for script_call::denied, and the reverse. Nothing: the entry is no pattern.
-std::string entry_of_pattern(const script_pattern& x);
-std::optional<script_pattern> pattern_in(std::string_view entry);
+/// Entries for script_call::denied, and the reverse. Nothing: the entry is of another kind.
+std::string entry_of_pattern(const key_pattern& x);
+std::optional<key_pattern> pattern_in(std::string_view entry);
+std::string entry_of_channel(std::string_view pattern);
+std::optional<std::string> channel_in(std::string_view entry);
 
 std::string name_of(const script_call& x);
 /// Nothing: the command, in any case of letters, is no script.

@@ -73,7 +73,8 @@ std::optional<std::string> look_up_pattern(keyspace& keys, std::string_view patt
   }
   if (auto* uses = keys.options().uses; uses != nullptr && value) { // For eviction, this counts as a GET.
     arguments get{"get", std::move(key)};
-    uses->on_command(*data_commands().find_for(get), get, keys);
+    static const auto* const command = data_commands().find_for(get);
+    uses->on_command(*command, get, keys);
   }
   return value;
 }

@@ -1,5 +1,6 @@
 #include "commands/value_condition.hpp"
 
+#include "base/hex.hpp"
 #include "base/text.hpp"
 
 #include <xxhash.h>
@@ -30,12 +31,6 @@ result<bool> value_condition::holds_for(std::string_view value) const {
   return (uses_digest ? iequals(operand, value_digest(value)) : operand == value) == wants_equal;
 }
 
-std::string value_digest(std::string_view value) {
-  auto hash = XXH3_64bits(value.data(), value.size());
-  std::string text(digest_digits, '0');
-  for (auto digit = text.rbegin(); digit != text.rend(); ++digit, hash >>= 4)
-    *digit = "0123456789abcdef"[hash & 15];
-  return text;
-}
+std::string value_digest(std::string_view value) { return hex_of(XXH3_64bits(value.data(), value.size())); }
 
 } // namespace crema::commands

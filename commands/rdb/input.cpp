@@ -1,5 +1,6 @@
 #include "commands/rdb/input.hpp"
 
+#include "base/hex.hpp"
 #include "commands/rdb/format.hpp"
 
 namespace crema::commands::rdb {
@@ -9,14 +10,13 @@ namespace {
 /// The beginning of a key for a message, with odd bytes as \xNN.
 std::string printable_key(std::string_view key) {
   constexpr size_t shown_max = 80;
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
   for (auto x : key.substr(0, shown_max)) {
     auto byte = static_cast<uint8_t>(x);
     if (byte >= ' ' && byte <= '~' && x != '"' && x != '\\')
       text += x;
     else
-      text += {'\\', 'x', digits[byte / 16], digits[byte % 16]};
+      text.append("\\x").append_range(hex_digits(byte));
   }
   return key.size() > shown_max ? text + "..." : text;
 }

@@ -92,11 +92,20 @@ void script_keys::allow_only(std::set<std::string> keys) {
 }
 
 bool script_keys::is_allowed(const std::string& key, unsigned use) const {
-  using namespace commands::key_use;
-  return !allowed_ || allowed_->contains(key) || any_of(patterns_, [&](const commands::script_pattern& x) {
-    return (x.reads || (use & accesses) == 0) && (x.writes || (use & (updates | inserts | deletes)) == 0) &&
-           protocol::glob_matches(x.text, key, all_.meter());
+  return !allowed_ || allowed_->contains(key) || any_of(patterns_, [&](const commands::key_pattern& x) {
+    return x.grants(use) && protocol::glob_matches(x.text, key, all_.meter());
   });
+}
+
+bool script_keys::may_publish(std::string_view channel) const {
+  auto is_limited = false;
+  for (const auto& entry : denied_)
+    if (auto pattern = commands::channel_in(entry)) {
+      if (!pattern->empty() && protocol::glob_matches(*pattern, channel, all_.meter()))
+        return true;
+      is_limited = true;
+    }
+  return !is_limited;
 }
 
 bool script_keys::is_disabled(std::string_view command) const {
@@ -149,8 +158,8 @@ std::optional<bool> script_keys::permits(const arguments& args) {
     return std::nullopt;
   if (const auto* command = commands::data_commands().find_for(args))
     return command->accepts(args.size()) && check_permission(*command, args);
-  if (is_publish(args)) // The client's node checks the channel later.
-    return true;
+  if (is_publish(args))
+    return args.size() == 3 && may_publish(args[1]);
   if (ask_node_ && iequals(args.front(), "pubsub"))
     return check_pubsub(args).has_value();
   if (iequals(args.front(), "select") || is_wait(args) || (ask_node_ && iequals(args.front(), "info")))
@@ -219,6 +228,8 @@ result<reply> script_keys::memory_usage(const arguments& args) {
 reply script_keys::publish(const arguments& args) {
   if (read_only_)
     return refuse_to_write();
+  if (!may_publish(args[1]))
+    return reply::error("NOPERM this user has no permissions to access one of the channels used as arguments");
   auto is_sharded = iequals(args.front(), "spublish");
   if (is_sharded && all_.options().collections == commands::collection_support::refused)
     return commands::to_reply(commands::unfinished_upgrade("spublish"));

@@ -71,6 +71,7 @@ private:
   result<commands::reply> memory_usage(const commands::arguments& args);
   result<void> check_memory_usage(const commands::arguments& args) const;
   result<void> check_pubsub(const commands::arguments& args) const;
+  bool may_publish(std::string_view channel) const;
   bool is_disabled(std::string_view command) const;
   result<void> check_not_denied(std::string_view command) const;
   /// @param use of commands::key_use.
@@ -84,7 +85,7 @@ private:
   bool all_refused_ = false, all_wanted_ = false, has_flushed_ = false;
   std::optional<std::set<std::string>> allowed_;
   std::vector<std::string> denied_;
-  std::vector<commands::script_pattern> patterns_;
+  std::vector<commands::key_pattern> patterns_;
   std::vector<commands::reply> published_; // Channel and text in turns.
   size_t published_bytes_ = 0;
   commands::script_pops pops_;

@@ -1,5 +1,6 @@
 #include "commands/scripting/script_values.hpp"
 
+#include "base/hex.hpp"
 #include "commands/metered.hpp"
 #include "commands/scripting/script_libraries.hpp"
 
@@ -280,10 +281,8 @@ std::array<char, 41> sha1_of(std::string_view text) {
   unsigned char digest[SHA_DIGEST_LENGTH];
   SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest);
   std::array<char, 41> result{};
-  for (size_t i = 0; i < sizeof(digest); ++i) {
-    result[2 * i] = "0123456789abcdef"[digest[i] >> 4];
-    result[2 * i + 1] = "0123456789abcdef"[digest[i] & 15];
-  }
+  for (size_t i = 0; i < sizeof(digest); ++i)
+    std::ranges::copy(hex_digits(digest[i]), &result.at(2 * i));
   return result;
 }
 

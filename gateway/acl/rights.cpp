@@ -1,6 +1,8 @@
 #include "gateway/acl/rights.hpp"
 
+#include "base/containers.hpp"
 #include "base/glob.hpp"
+#include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "base/work_limit.hpp"
 
@@ -13,6 +15,8 @@ using resp::command;
 using arguments = std::vector<std::string_view>;
 
 namespace {
+
+constexpr size_t pattern_bytes_max = 2048; // For the keys of a script, and for its channels.
 
 bool is_allowed(const selector& x, const command& spec) {
   auto number = spec.number;
@@ -40,11 +44,26 @@ bool has_released_commands(const selector& x) {
 
 /// Further patterns would make each call large, so their keys have to be declared.
 void add_patterns(const selector& x, commands::script_call& rights) {
-  constexpr size_t bytes_max = 2048;
   size_t bytes = 0;
   for (const auto& pattern : x.keys)
-    if ((bytes += pattern.text.size()) <= bytes_max)
-      rights.denied.push_back(commands::entry_of_pattern({pattern.text, pattern.reads, pattern.writes}));
+    if ((bytes += pattern.text.size()) <= pattern_bytes_max)
+      rights.denied.push_back(commands::entry_of_pattern(pattern));
+}
+
+/// Too many patterns would make each call large, so then only the client's node checks the channels.
+void add_channels(const user& who, commands::script_call& rights) {
+  static const auto publishing =
+      commands_that([](const command& c) { return c.name == "publish" || c.name == "spublish"; });
+  std::vector<std::string> patterns;
+  for (const auto& x : who.selectors)
+    if (any_of(publishing, [&x](const command* c) { return is_allowed(x, *c); }))
+      patterns.append_range(x.channels);
+  if (contains(patterns, "*") || joined(patterns).size() > pattern_bytes_max)
+    return;
+  if (patterns.empty())
+    patterns.emplace_back();
+  for (const auto& pattern : patterns)
+    rights.denied.push_back(commands::entry_of_channel(pattern));
 }
 
 bool selects_allowed_db(const selector& x, const command& spec, const arguments& args) {
@@ -75,10 +94,9 @@ bool is_any(const std::vector<std::string>& patterns, std::string_view text) {
                      [&](const auto& pattern) { return pattern == "*" || pattern == text; });
 }
 
-bool is_allowed(const selector& x, std::string_view key, bool reads, bool writes) {
-  return std::any_of(x.keys.begin(), x.keys.end(), [&](const key_pattern& pattern) {
-    return (pattern.reads || !reads) && (pattern.writes || !writes) && fits_rule(pattern.text, key);
-  });
+bool is_allowed(const selector& x, std::string_view key, unsigned use) {
+  return std::any_of(x.keys.begin(), x.keys.end(),
+                     [&](const key_pattern& pattern) { return pattern.grants(use) && fits_rule(pattern.text, key); });
 }
 
 /// One pattern has to cover all keys with the prefix, so neither a page nor its cursor can show another key.
@@ -118,10 +136,7 @@ verdict judge(const selector& x, const command& spec, const arguments& args, buc
   if (spec.has(flag::reads_prefix) && !may_read_prefix(x, args[1]))
     return {denial::key, std::string{args[1]} + "*"};
   spec.for_each_key(args, [&](size_t i, unsigned declared) {
-    using namespace commands::key_use;
-    auto use = commands::actual_use(declared, args);
-    if (result.why == denial::none &&
-        !is_allowed(x, args[i], (use & accesses) != 0, (use & (updates | inserts | deletes)) != 0))
+    if (result.why == denial::none && !is_allowed(x, args[i], commands::actual_use(declared, args)))
       result = {denial::key, std::string{args[i]}};
   });
   return result;
@@ -145,7 +160,8 @@ verdict judge(const user& who, const command& spec, const arguments& args, bucke
 
 bool may_read_key(const user& who, bucket_ref bucket, std::string_view key, const command* by) {
   return who.may_do_everything() || std::any_of(who.selectors.begin(), who.selectors.end(), [&](const selector& x) {
-           return (by == nullptr || is_allowed(x, *by)) && has_bucket(x, bucket) && is_allowed(x, key, true, false);
+           return (by == nullptr || is_allowed(x, *by)) && has_bucket(x, bucket) &&
+                  is_allowed(x, key, commands::key_use::accesses);
          });
 }
 
@@ -206,6 +222,8 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
   }
   if (rights.keys == reach::declared && contains(limiting, admitting))
     add_patterns(*admitting, rights);
+  if (!older_members)
+    add_channels(who, rights);
   return rights;
 }
 

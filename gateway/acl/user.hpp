@@ -1,6 +1,7 @@
 // A client's name, its passwords, and what it may do, in the words of Redis' ACLs. Buckets are ours.
 #pragma once
 
+#include "commands/script_call.hpp"
 #include "gateway/acl/disabled_commands.hpp"
 
 #include <memory>
@@ -13,14 +14,7 @@
 
 namespace crema::gateway::acl {
 
-struct key_pattern {
-  std::string text;
-  bool reads = true, writes = true;
-
-  friend bool operator==(const key_pattern& a, const key_pattern& b) {
-    return a.text == b.text && a.reads == b.reads && a.writes == b.writes;
-  }
-};
+using commands::key_pattern;
 
 /// Commands, and on what they may be used.
 struct selector {

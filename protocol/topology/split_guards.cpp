@@ -1,5 +1,6 @@
 #include "protocol/topology/split_guards.hpp"
 
+#include "base/hex.hpp"
 #include "base/text.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -18,13 +19,7 @@ std::string rejections_in_words(const ring& now, const rejections& rejecting, Co
 
 } // namespace
 
-std::string cluster_id_of(uint64_t origin) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text(2 * sizeof origin, '0');
-  for (auto digit = text.rbegin(); digit != text.rend(); ++digit, origin /= digits.size())
-    *digit = digits[origin % digits.size()];
-  return text;
-}
+std::string cluster_id_of(uint64_t origin) { return hex_of(origin); }
 
 bool must_yield(const ring& own, const ring& other, const std::string& self, const std::string& caller,
                 const std::function<bool(node_id)>& is_up) {

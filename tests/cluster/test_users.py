@@ -81,6 +81,18 @@ class Users(ClusterCase):
                 self.assert_error(client.call("EVAL", script, 0, key), "NOPERM")
             self.assertIsNone(client.call("EVAL", "return redis.call('GET', 'prices:n')", 0))
 
+    def test_a_script_is_told_that_its_user_may_not_publish(self):
+        n1 = self.cluster(3, buckets=BUCKETS)["n1"]
+        self.assertEqual(n1.ask("ACL", "SETUSER", "app", "on", "nopass", "~*", "&news:*", "+@all"), "OK")
+        with n1.client() as client:
+            self.assertEqual(client.pipeline([("AUTH", "app", "x"), ("SELECT", "orders")]), ["OK", "OK"])
+            script = "return redis.call('PUBLISH', ARGV[1], 'x')"
+            self.assertEqual(client.call("EVAL", script, 0, "news:1"), 0)
+            self.assert_error(client.call("EVAL", script, 0, "other"), "NOPERM", "channels")
+            self.assertIsNone(client.call("EVAL", "return redis.acl_check_cmd('PUBLISH', 'other', 'x')", 0))
+            self.assertEqual(n1.ask("ACL", "SETUSER", "app", "-publish", "-spublish"), "OK")
+            self.assert_error(client.call("EVAL", script, 0, "news:1"), "NOPERM")
+
     def test_scripts_do_not_join_the_commands_of_one_selector_with_the_keys_of_another(self):
         n1 = self.cluster(3, buckets=BUCKETS)["n1"]
         cases = {"reader": (["+get", "~*", "(+@all ~app:*)"], ["redis.call('SET', 'other{app:1}', 1)", 1, "app:1"]),

@@ -64,7 +64,7 @@ TEST(Rights, CanNameASubcommandOfScriptOrOneDb) {
 }
 
 TEST(Rights, ForScriptsListLaterCommandsOnlyAfterTheUpgrade) {
-  auto who = make({"+@all", "-lpush", "~*"});
+  auto who = make({"+@all", "-lpush", "~*", "&*"});
   EXPECT_EQ(in_scripts(who).denied, std::vector<std::string>{"lpush"});
   EXPECT_EQ(in_scripts(who).keys, commands::script_call::reach::all);
   EXPECT_TRUE(in_scripts(who, {"eval", "return 1", "0"}, true).denied.empty());
@@ -216,7 +216,7 @@ TEST(Rights, ForScriptsAreCheckedCallByCall) {
   EXPECT_EQ(verdict_on(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
   EXPECT_EQ(verdict_on(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
   EXPECT_EQ(in_scripts(make({"+@all", "-set", "~*"})).denied,
-            (std::vector<std::string>{"set", commands::entry_of_pattern({"*"})}));
+            (std::vector<std::string>{"set", commands::entry_of_pattern({"*"}), commands::entry_of_channel("")}));
   auto who = make({"+@all", "~app:*"});
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
