@@ -40,6 +40,7 @@ public:
       derive_next_numbers(base);
     auto wanted = dealt(base);
     topology_plan plan;
+    warn_of_lowered_numbers(base, plan);
     find_owners(base, wanted);
     warn_of_lost_partitions(plan);
     lower_local_quorums(base);
@@ -222,6 +223,29 @@ private:
       derive_zone_numbers(next, staying);
       b.other = quorums{next.n, std::min(next.r, next.n), std::min(next.w, next.n), next.zones};
       b.min_in_sync = std::min(b.min_in_sync, next.n);
+    }
+  }
+
+  /// N, local quorums and quorums of the usual size grow again when the zones return. These numbers do not.
+  void warn_of_lowered_numbers(const ring& base, topology_plan& plan) const {
+    for (const auto& b : base.buckets) {
+      const auto& before = *now_.find_bucket(b.id);
+      auto regrown = b;
+      regrown.set(b.beside());
+      derive_zone_numbers(regrown, now_.members);
+      std::string settings;
+      auto add = [&settings](const char* name, uint32_t was, uint32_t becomes) {
+        if (becomes < was)
+          settings += std::string{" "} + name + "=" + std::to_string(was);
+      };
+      add("r", before.r, regrown.r);
+      add("w", before.w, regrown.w);
+      add("min_in_sync", before.min_in_sync, regrown.min_in_sync);
+      if (!settings.empty())
+        plan.warnings.push_back("bucket " + b.name + " keeps only " + std::to_string(b.beside().n) +
+                                " of its copies, so its quorums are lowered, and stay lower when nodes join. Then "
+                                "restore them: `crema ctl bucket set " +
+                                b.name + settings + "`");
     }
   }
 

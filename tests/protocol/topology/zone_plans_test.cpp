@@ -1,4 +1,5 @@
 // Plans for buckets with copies per zone, and the warnings about the loss of a zone.
+#include "base/text.hpp"
 #include "protocol/ring/zone_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -136,6 +137,17 @@ TEST_F(ZonePlans, AForcedEpochGoesOnWithTheZonesThatAreLeft) {
   now = allowed(plan_force(now, {"n3", "n4", "n5"}, given)).after;
   finish();
   EXPECT_EQ(now.buckets.at(0).present(), (quorums{3, 2, 2, local}));
+}
+
+TEST_F(ZonePlans, AForcedEpochNamesTheQuorumsThatItLowersForGood) {
+  found("aaabbb", {2});
+  force_given given;
+  given.reachable = given.voting = {node_id{0}, node_id{1}, node_id{2}};
+  given.number = [](const ring& x) { return x.epoch + 100; };
+  auto warnings = [&] { return joined(allowed(plan_force(now, {"n3", "n4", "n5"}, given)).warnings); };
+  EXPECT_FALSE(warnings().contains("bucket set")) << warnings();
+  now.buckets.at(0).w = 4;
+  EXPECT_TRUE(warnings().contains("`crema ctl bucket set app w=4`")) << warnings();
 }
 
 TEST_F(ZonePlans, RisksNameTheZoneAndWhatStops) {
