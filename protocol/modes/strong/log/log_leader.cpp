@@ -298,7 +298,11 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
     next->primary = to;
   };
   if (leaves || (!next && is_to_be_dropped(self_))) {
-    auto can_lead = [&](node_id node) { return up_to_date(node) && !leases_.leaves(node); };
+    // Once all owners are in sync, a former owner would pass the role straight back.
+    auto has_moved = std::ranges::includes(roles_.in_sync, owners_);
+    auto can_lead = [&](node_id node) {
+      return up_to_date(node) && !leases_.leaves(node) && (is_for(node) || !has_moved);
+    };
     auto other = roles_.in_sync.find(preferred);
     if (other == roles_.in_sync.end() || !can_lead(preferred))
       other = std::find_if(roles_.in_sync.begin(), roles_.in_sync.end(), can_lead);

@@ -238,5 +238,13 @@ TEST(StrayInput, ArbitraryTransactionMessagesStopNoPrimary) {
   EXPECT_GT(replies, 500U);
 }
 
+TEST(DrainedPrimary, HandsOverToAnOwnerAndNotBackToTheFormerOne) {
+  three_replicas all;
+  all.next_owners = {second, third};
+  all.name(second, {first, second, third});
+  all.pass(std::chrono::seconds{1});
+  EXPECT_EQ(all[second].proposed_roles(true, second, {})->primary, third);
+}
+
 } // namespace
 } // namespace crema::protocol::strong::invariants_test

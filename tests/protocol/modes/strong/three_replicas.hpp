@@ -44,7 +44,7 @@ public:
     roles_ = as_agreed(roles_, {0, roles_.term, primary, std::move(in_sync)}, roles_.since + 1);
     for (auto id : {a, b, c})
       if (!down.contains(id))
-        (*this)[id].on_ring({roles_, {a, b, c}, {a, b, c}, primary, false, min_in_sync}, now_);
+        (*this)[id].on_ring({roles_, next_owners, {a, b, c}, primary, false, min_in_sync}, now_);
     pass(std::chrono::milliseconds{1});
   }
   void pass(std::chrono::milliseconds time) {
@@ -97,7 +97,7 @@ public:
     return told ? told.mapped() : "no answer";
   }
 
-  std::set<node_id> down, old_releases;
+  std::set<node_id> down, old_releases, next_owners{a, b, c};
   message_filter loses = [](const message&) { return false; };
   message_filter holds_back = loses;
   size_t min_in_sync = 1;
