@@ -1,17 +1,19 @@
 #include "protocol/sync/sync_budget.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 namespace crema::protocol {
 
 namespace {
-constexpr uint64_t requests_min = 10;  // Fewer requests say nothing about the load.
-constexpr double tolerated = 1.5;      // A latency above this multiple of the baseline halves the rate.
-constexpr double fall = 0.3;           // The baseline moves this part of the way to a lower sample.
-constexpr double fall_working = 0.1;   // The same during background work, when such low samples are rarer.
-constexpr double rise = 1.1;           // A higher sample raises the baseline by at most this factor.
-constexpr double rise_working = 1.025; // The same during work at the minimum rate, which cannot be the cause.
-constexpr unsigned lag = 2;            // Calls until all nodes use a new rate, and clients feel it.
+constexpr uint64_t requests_min = 10;    // Fewer requests say nothing about the load.
+constexpr double requests_enough = 1000; // The tail of fewer requests varies by chance, so more is tolerated.
+constexpr double tolerated = 1.5;        // A latency above this multiple of the baseline halves the rate.
+constexpr double fall = 0.3;             // The baseline moves this part of the way to a lower sample.
+constexpr double fall_working = 0.1;     // The same during background work, when such low samples are rarer.
+constexpr double rise = 1.1;             // A higher sample raises the baseline by at most this factor.
+constexpr double rise_working = 1.025;   // The same during work at the minimum rate, which cannot be the cause.
+constexpr unsigned lag = 2;              // Calls until all nodes use a new rate, and clients feel it.
 } // namespace
 
 void sync_budget::on_foreground(std::chrono::microseconds tail, uint64_t requests, bool working) {
@@ -31,7 +33,8 @@ void sync_budget::on_foreground(std::chrono::microseconds tail, uint64_t request
     quiet_micros_ = std::min(micros, quiet_micros_ * (working ? rise_working : rise));
   if (!working)
     return;
-  if (micros <= tolerated * quiet_micros_) {
+  auto chance = std::sqrt(std::max(requests_enough / static_cast<double>(requests), 1.0));
+  if (micros <= tolerated * chance * quiet_micros_) {
     grow();
   } else if (deaf_ == 0) {
     bearable_ = rate_ = std::max(step(), rate_ / 2);

@@ -41,32 +41,32 @@ TEST(SyncBudget, BeginsLowAndDoubles) {
   sync_budget budget{64 * mib};
   for (uint64_t expected : {4, 8, 16, 32, 64, 64}) {
     EXPECT_EQ(budget.rate(), expected * mib);
-    budget.on_foreground(microseconds{1000}, 100, true);
+    budget.on_foreground(microseconds{1000}, 1000, true);
   }
-  budget.on_foreground(microseconds{1000}, 100, false);
+  budget.on_foreground(microseconds{1000}, 1000, false);
   EXPECT_EQ(budget.rate(), 4 * mib) << "nothing was moved";
 }
 
 TEST(SyncBudget, GivesWayToSlowerClientsAndComesBackInSmallSteps) {
   auto budget = grown(64 * mib);
-  budget.on_foreground(microseconds{1000}, 100, true);
-  budget.on_foreground(microseconds{1450}, 100, true);
+  budget.on_foreground(microseconds{1000}, 1000, true);
+  budget.on_foreground(microseconds{1450}, 1000, true);
   EXPECT_EQ(budget.rate(), 64 * mib);
-  budget.on_foreground(microseconds{1550}, 100, true);
+  budget.on_foreground(microseconds{1550}, 1000, true);
   EXPECT_EQ(budget.rate(), 32 * mib);
   for (int i = 0; i < 20; ++i)
-    budget.on_foreground(microseconds{9000}, 100, true);
+    budget.on_foreground(microseconds{9000}, 1000, true);
   EXPECT_EQ(budget.rate(), mib); // It never starves.
   for (int i = 0; i < 5; ++i)
-    budget.on_foreground(microseconds{1000}, 100, true);
+    budget.on_foreground(microseconds{1000}, 1000, true);
   EXPECT_EQ(budget.rate(), 6 * mib);
 }
 
 TEST(SyncBudget, DoesNotTakeItsOwnBurdenForTheUsual) {
   sync_budget budget{64 * mib};
-  budget.on_foreground(microseconds{1000}, 100, false);
+  budget.on_foreground(microseconds{1000}, 1000, false);
   for (int i = 0; i < 1000; ++i) {
-    budget.on_foreground(microseconds{1000 + 8000 * budget.rate() / (64 * mib)}, 100, true);
+    budget.on_foreground(microseconds{1000 + 8000 * budget.rate() / (64 * mib)}, 1000, true);
     if (i > 10) {
       EXPECT_LT(budget.rate(), 10 * mib);
     }
@@ -75,23 +75,32 @@ TEST(SyncBudget, DoesNotTakeItsOwnBurdenForTheUsual) {
 
 TEST(SyncBudget, LearnsThatLoadWhichGoingSlowDoesNotCureIsUsual) {
   sync_budget budget{64 * mib};
-  budget.on_foreground(microseconds{1000}, 100, false);
+  budget.on_foreground(microseconds{1000}, 1000, false);
   for (int i = 0; i < 10; ++i)
-    budget.on_foreground(microseconds{3000}, 100, true);
+    budget.on_foreground(microseconds{3000}, 1000, true);
   EXPECT_EQ(budget.rate(), mib);
   for (int i = 0; i < 200; ++i)
-    budget.on_foreground(microseconds{3000}, 100, true);
+    budget.on_foreground(microseconds{3000}, 1000, true);
   EXPECT_EQ(budget.rate(), 64 * mib);
 }
 
 TEST(SyncBudget, TakesAllWhenNobodyAsksForAnything) {
   sync_budget budget{64 * mib};
-  budget.on_foreground(microseconds{1000}, 100, false);
+  budget.on_foreground(microseconds{1000}, 1000, false);
   for (int i = 0; i < 20; ++i)
-    budget.on_foreground(microseconds{9000}, 100, true);
+    budget.on_foreground(microseconds{9000}, 1000, true);
   for (uint64_t i = 0; i < sync_budget::steps; ++i)
     budget.on_foreground(microseconds{0}, 0, true);
   EXPECT_EQ(budget.rate(), 64 * mib);
+}
+
+TEST(SyncBudget, DoesNotGiveWayToTheChanceOfFewRequests) {
+  auto budget = grown(64 * mib);
+  for (int i = 0; i < 100; ++i)
+    budget.on_foreground(microseconds{i % 4 == 0 ? 1000 : 3000}, 50, true);
+  EXPECT_EQ(budget.rate(), 64 * mib);
+  budget.on_foreground(microseconds{20'000}, 50, true);
+  EXPECT_EQ(budget.rate(), 32 * mib);
 }
 
 } // namespace
