@@ -1,5 +1,6 @@
 #include "config/peer_secret.hpp"
 
+#include "base/hex.hpp"
 #include "base/saved_text.hpp"
 #include "base/text.hpp"
 
@@ -28,21 +29,36 @@ std::string_view without_trailing_blanks(std::string_view line) {
 peer_secret::opened peer_secret::open(const cluster_config& config) {
   if (config.peers.secret_file.empty())
     return {};
-  auto path = (std::filesystem::path{config.file}.parent_path() / config.peers.secret_file).string();
-  auto refuse = [&path](const std::string& why) {
-    return opened{nullptr,
-                  {{"peers.secret_file", path + " " + why,
-                    "the same file on all hosts, readable by the node's user; `crema config secret FILE` writes one"}}};
-  };
+  auto secrets = read(file_of(config));
+  if (!secrets)
+    return {nullptr,
+            {{"peers.secret_file", secrets.error().text,
+              "the same file on all hosts, readable by the node's user; `crema config secret FILE` writes one"}}};
+  return {std::make_shared<const peer_secret>(std::move(*secrets), config.peers.secret_required), {}};
+}
+
+std::string peer_secret::file_of(const cluster_config& config) {
+  const auto& name = config.peers.secret_file;
+  return name.empty() ? "" : (std::filesystem::path{config.file}.parent_path() / name).string();
+}
+
+result<peer_secret::keys> peer_secret::read(const std::string& path) {
   std::ifstream in{path};
   if (!in)
-    return refuse(std::string{"cannot be read: "} + std::strerror(errno));
+    return fail(path + " cannot be read: " + std::strerror(errno));
   std::ostringstream text;
   text << in.rdbuf();
   auto secrets = parse(text.str());
-  if (!secrets)
-    return refuse(secrets.error().text);
-  return {std::make_shared<const peer_secret>(std::move(*secrets), config.peers.secret_required), {}};
+  return secrets ? secrets : fail(path + " " + secrets.error().text);
+}
+
+std::vector<std::string> peer_secret::fingerprints() const {
+  constexpr size_t bytes = 8;
+  std::vector<std::string> all;
+  all.reserve(keys_.secrets.size());
+  for (size_t i = 0; i < keys_.secrets.size(); ++i)
+    all.push_back(hex_of(proof(i, "fingerprint").substr(0, bytes)));
+  return all;
 }
 
 result<peer_secret::keys> peer_secret::parse(std::string_view text) {

@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 #include "config/cluster_config.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -33,6 +34,10 @@ public:
     std::vector<problem> problems;
   };
   static opened open(const cluster_config& config);
+  /// The path of `peers.secret_file`; empty if none is configured.
+  static std::string file_of(const cluster_config& config);
+  /// The text of a failure begins with the path.
+  static result<keys> read(const std::string& path);
   static result<keys> parse(std::string_view text);
   /// A new random secret.
   static std::string generate();
@@ -46,10 +51,25 @@ public:
   std::vector<size_t> offered() const;
   /// HMAC-SHA256 of the challenge, keyed with one of the keys.
   std::string proof(size_t which, std::string_view challenge) const;
+  /// Short hashes of the secrets, by which members compare them.
+  std::vector<std::string> fingerprints() const;
 
 private:
   keys keys_;
   bool required_;
+};
+
+/// The fingerprints of a node's secrets. Both lists are empty if its links do not depend on them.
+struct secret_state {
+  std::vector<std::string> running{};
+  std::vector<std::string> next{}; ///< After a restart.
+  bool is_unusable = false;        ///< The file would keep the node from starting.
+
+  /// True if this node, once restarted, and `peer` would each accept the secret that the other proves.
+  bool would_link_with(const secret_state& peer) const {
+    return next.empty() || peer.running.empty() ||
+           (std::ranges::contains(peer.running, next.front()) && std::ranges::contains(next, peer.running.front()));
+  }
 };
 
 /// From the system's cryptographic generator. Throws if that fails.

@@ -4,6 +4,8 @@
 #include "actors/link/fast_path.hpp"
 #include "messages/register.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -66,7 +68,10 @@ void relay::on_tick() {
 void relay::update_routes() {
   for (const auto& [node, via] : routes_.update(now())) {
     if (via)
-      env_->log->warn("the link to {} is broken: requests go through {}", env_->name_of(node), env_->name_of(*via));
+      env_->record({.kind = protocol::event_kind::link,
+                    .text = fmt::format("{1} still reaches {0}, so the link to {0} is broken: requests go through {1}",
+                                        env_->name_of(node), env_->name_of(*via)),
+                    .is_warning = true});
     for (const auto& listener : listeners_)
       self_.send(listener, peer_route{node, via, via ? peers_.at(*via).handles.gossiper : caf::actor{}});
   }

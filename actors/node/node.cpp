@@ -237,6 +237,12 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
       [self](const peer_route& x) {
         if (auto found = self->state.peers.find(x.node); found != self->state.peers.end())
           found->second.via = x.via;
+        self->state.env->shared.write().condition.change([&x](condition_board::entries& board) {
+          if (x.via)
+            board.relayed.insert(x.node);
+          else
+            board.relayed.erase(x.node);
+        });
         tell(self, self->state.replicas, x);
         update_condition(self);
       },

@@ -148,15 +148,19 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
                               " has lost keys to damage: a partition that lacks them does not move until they are "
                               "repaired or salvaged (see incidents in `crema ctl status`)");
   stalling.merge(protocol::absent_former_owners(plan.after, hindered.absent));
+  auto relayed = st.env->shared->condition.get().relayed;
   for (const auto& m : plan.after.members)
-    if (const auto* before = st.ring().find(m.id); m.state == protocol::member_state::gone && before != nullptr &&
-                                                   before->state != m.state &&
-                                                   (m.id == st.env->self || st.peers.contains(m.id)))
+    if (const auto* before = st.ring().find(m.id);
+        m.state == protocol::member_state::gone && before != nullptr && before->state != m.state &&
+        (m.id == st.env->self || st.peers.contains(m.id) || relayed.contains(m.id)))
       plan.warnings.push_back(fmt::format(
           "{0} is running, but is given up without handing over its data. `leave {0}` hands it over", m.name));
   for (auto node : hindered.absent) {
     const auto& m = *plan.after.find(node);
-    if (m.state == protocol::member_state::leaving)
+    if (relayed.contains(node) && (stalling.contains(node) || m.state == protocol::member_state::leaving))
+      plan.warnings.push_back(fmt::format(
+          "the link between {} and {} is broken: the change may wait until it is repaired", st.env->name, m.name));
+    else if (m.state == protocol::member_state::leaving)
       plan.warnings.push_back(fmt::format("{} cannot be reached from {}: the change is not over before it has handed "
                                           "over what it has. If it is dead for good, say so: remove {}, or replace {} "
                                           "... gone",

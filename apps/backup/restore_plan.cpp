@@ -126,6 +126,11 @@ std::vector<protocol::member> members_with_zones(const json& topology) {
   return members;
 }
 
+void erase_budget(json& settings) {
+  settings.erase("maxmemory");
+  settings.erase("maxmemory_policy");
+}
+
 class planning {
 public:
   planning(const backup_point& point, const json& topology, const json& status, const restore_choice& chosen)
@@ -177,8 +182,7 @@ private:
         settings.erase(field);
     auto was_shared = had_shared_budget(saved);
     if (was_shared && chosen_.bucket.empty() && result.sharing_budget.contains(name)) // It comes with the settings.
-      for (const auto* field : {"maxmemory", "maxmemory_policy"})
-        settings.erase(field);
+      erase_budget(settings);
     auto note = differences(settings, there.settings);
     if (lacks_shards)
       note += (note.empty() ? "" : "; ") +
@@ -236,8 +240,7 @@ private:
     // Under `crema serve`, a further db shares the budget again once the setting `databases` is restored.
     if (chosen_.bucket.empty() && !result.sharing_budget.empty() && had_shared_budget(saved) &&
         name == protocol::name_of_db(static_cast<uint16_t>(db))) {
-      for (const auto* field : {"maxmemory", "maxmemory_policy"})
-        settings.erase(field);
+      erase_budget(settings);
       result.sharing_budget.insert(name);
     }
     result.steps.push_back({&saved, name, std::move(settings), std::move(note), db});

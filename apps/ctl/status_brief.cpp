@@ -24,14 +24,14 @@ json brief_members(std::vector<json> members) {
     m["address"] = address_text(text_in(m, "host"), static_cast<unsigned>(number_in(m, "resp_port")));
     if (m.contains("down_ms") && m.contains("avoids_this_node"))
       m["state"] = "leaves this node out";
-    else if (m.contains("down_ms") && text_in(m, "why").contains("requests go through"))
+    else if (m.contains("down_ms") && m.contains("via"))
       m["state"] = "no direct link";
     else if (m.contains("down_ms") && m.contains("primaries")) // The ring names it until the failover.
       m["primaries"] = 0;
     if (m.contains("slow"))
       m["state"] = text_in(m, "state") + ", slow";
     for (const char* name : {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit",
-                             "epoch", "awaited", "avoids_this_node"})
+                             "epoch", "awaited", "avoids_this_node", "via", "unusable_secret_file"})
       m.erase(name);
   }
   auto heard = members;
@@ -199,6 +199,7 @@ json brief_status(json status) {
                                  "busy_scripts",
                                  "at_maxclients",
                                  "tls_conflict",
+                                 "secret_conflict",
                                  "tombstones",
                                  "uneven_data",
                                  "uneven_load",

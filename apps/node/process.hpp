@@ -3,6 +3,7 @@
 
 #include "apps/node/join.hpp"
 #include "apps/node/node_hooks.hpp"
+#include "apps/node/secret_watch.hpp"
 #include "apps/node/service_manager.hpp"
 #include "apps/node/stop_signals.hpp"
 #include "config/peer_secret.hpp"
@@ -20,6 +21,7 @@ struct process {
   sigset_t signals;
   std::shared_ptr<tls::credentials> own_tls;
   std::shared_ptr<const config::peer_secret> secret;
+  std::shared_ptr<secret_watch> secret_file;
   std::string recovery_password, acl_file;
   node_hooks* hooks; ///< May be null.
   std::shared_ptr<std::atomic<bool>> is_live = std::make_shared<std::atomic<bool>>(true);

@@ -5,6 +5,7 @@
 #include "actors/node_env.hpp"
 #include "apps/node/file_limit.hpp"
 #include "apps/node/logging.hpp"
+#include "apps/node/secret_watch.hpp"
 #include "apps/node/shared_value.hpp"
 #include "commands/scripting/script_runner.hpp"
 #include "config/tls/credentials.hpp"
@@ -21,8 +22,8 @@ class process_facts final : public gateway::node_facts {
 public:
   /// @param own_tls null if the node has no certificate.
   process_facts(const env_ptr& env, std::shared_ptr<const storage::store> store,
-                std::shared_ptr<tls::credentials> own_tls)
-      : env_(env), own_tls_(std::move(own_tls)),
+                std::shared_ptr<tls::credentials> own_tls, std::shared_ptr<const secret_watch> secret)
+      : env_(env), own_tls_(std::move(own_tls)), secret_(std::move(secret)),
         keys_(std::move(store), env->config.partitions, [env] { return env->wall_ms(); }) {}
 
   storage::keyspace_counter& keys() { return keys_; }
@@ -34,6 +35,7 @@ public:
   int64_t certificate_ends() const override { return own_tls_ ? own_tls_->ends_at() : 0; }
   bool has_unusable_tls_files() const override { return own_tls_ && own_tls_->has_unusable_files(); }
   tls::peer_trust tls_trust() const override { return own_tls_ ? own_tls_->trust() : tls::peer_trust{}; }
+  config::secret_state secret() const override { return secret_->state(); }
   uint64_t allow_more_files(uint64_t count) override {
     return std::min(count, allow_open_files(files_at_start_ + count, *env_->log) - files_at_start_);
   }
@@ -103,6 +105,7 @@ private:
   env_ptr env_;
   const uint64_t files_at_start_ = open_files_allowed();
   std::shared_ptr<tls::credentials> own_tls_;
+  std::shared_ptr<const secret_watch> secret_;
   shared_value<std::set<std::string>> up_;
   std::atomic<uint16_t> oldest_version_{message_version_newest};
   std::atomic<bool> has_shut_down_{false};

@@ -148,7 +148,11 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   auto secret = config::peer_secret::open(config);
   if (!secret.problems.empty())
     return refuse(config, secret.problems);
-  process self{log, signals, own_tls.made, secret.made, start.recovery_password, start.acl_file, start.hooks};
+  auto uses_tls = config.tls && config.tls->peers != tls::use::off;
+  auto watch =
+      std::make_shared<secret_watch>(secret.made && secret.made->required() && !uses_tls ? secret.made.get() : nullptr,
+                                     start.secret_file.value_or(config::peer_secret::file_of(config)));
+  process self{log, signals, own_tls.made, secret.made, watch, start.recovery_password, start.acl_file, start.hooks};
   if (start.hooks != nullptr)
     start.hooks->use_log(log);
   history_keeper history{me->data_dir, configured_peers(config, node_name, start), *log};

@@ -25,6 +25,8 @@ struct start_options {
   node_hooks* hooks = nullptr;   ///< Set by `crema serve`. They find the member to join, so `join` only has to be set.
   /// The other members that `crema serve` remembers.
   std::vector<peer_address> members;
+  /// Where the next start gets the secret, if not from `peers.secret_file`. Empty: from no file.
+  std::optional<std::string> secret_file;
 };
 
 /// The first line of the file of --recovery-password-file; empty if `file` is.

@@ -32,7 +32,7 @@ running_node::running_node(const process& self, const config::node_config& me, s
     : self_(self), me_(me), directory_(directory), history_(history), store_(std::move(store)),
       events_(attach_event_log(*env)), env_(std::move(env)),
       first_ring_(std::make_shared<const protocol::ring>(env_->shared->addresses.in(*env_->first_ring))),
-      facts_(std::make_shared<process_facts>(env_, store_, self.own_tls)), probe_(me.data_dir),
+      facts_(std::make_shared<process_facts>(env_, store_, self.own_tls, self.secret_file)), probe_(me.data_dir),
       caf_settings_(env_->config), threads_(system_, config::lanes_of(env_->config)),
       links_(
           system_, env_, [this](const std::string& why) { on_fatal_error(why); },
@@ -40,7 +40,7 @@ running_node::running_node(const process& self, const config::node_config& me, s
       root_(spawn_node(system_, env_, options_of_actors(std::move(clocks)))),
       backend_(root_, coordinators_.get_future().get(), env_->config.partitions),
       clients_(options_of_gateway(), backend_) {
-  watch_certificate();
+  watch_credentials();
   note_agreement(*first_ring_);
   env_->shared.write().gateway = &clients_.exchange();
   built_.set_value();
@@ -214,12 +214,14 @@ void running_node::watch_names() {
       self_.log->warn("{}", warning);
 }
 
-/// Reads the certificate again when its files change, and warns before it expires.
-void running_node::watch_certificate() {
-  if (self_.own_tls)
-    certificate_watch_.start("crema-tls", {}, std::chrono::seconds{2}, [this] {
-      if (auto news = self_.own_tls->refresh())
+/// Reads the certificate again when its files change, and warns before it expires. A new secret is only noted.
+void running_node::watch_credentials() {
+  if (self_.own_tls || self_.secret_file->has_file())
+    credentials_watch_.start("crema-tls", {}, std::chrono::seconds{2}, [this] {
+      if (auto news = self_.own_tls ? self_.own_tls->refresh() : std::nullopt)
         self_.log->log(news->bad ? spdlog::level::warn : spdlog::level::info, "{}", news->text);
+      if (auto warning = self_.secret_file->has_file() ? self_.secret_file->look() : ""; !warning.empty())
+        self_.log->warn("{}", warning);
       return true;
     });
 }

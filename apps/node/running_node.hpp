@@ -68,7 +68,7 @@ private:
   void note_agreement(const protocol::ring& ring);
   void record_start() const;
   void publish_incidents() const;
-  void watch_certificate();
+  void watch_credentials();
   file_keeper::content kept_cluster_clients();
   void watch_data();
   void watch_losses();
@@ -100,7 +100,7 @@ private:
   std::promise<void> built_;
   const std::shared_future<void> is_built_ = built_.get_future().share();
   const std::shared_ptr<process_facts> facts_;
-  config::periodic_thread certificate_watch_;
+  config::periodic_thread credentials_watch_;
   disk_probe probe_;
   caf_config caf_settings_;
   caf::actor_system system_{caf_settings_};

@@ -220,6 +220,8 @@ result<int> start_and_run(serve_options options) {
   start.hooks = &hooks;
   start.members = directory.record.members;
   start.acl_file = options.redis.acl_file;
+  if (!options.secret.empty())
+    start.secret_file = options.secret_file;
   if (directory.record.joins)
     start.join.emplace();
   auto of_node = config;

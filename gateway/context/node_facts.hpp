@@ -4,6 +4,7 @@
 
 #include "base/result.hpp"
 #include "commands/function_library.hpp"
+#include "config/peer_secret.hpp"
 #include "config/tls/peer_trust.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/ring/bucket_keys.hpp"
@@ -30,6 +31,7 @@ public:
   /// True if the TLS files have changed and cannot be used, so that the node would not start with them.
   virtual bool has_unusable_tls_files() const { return false; }
   virtual tls::peer_trust tls_trust() const { return {}; }
+  virtual config::secret_state secret() const { return {}; }
   /// Raises the limit of open files by `count` above what the node has arranged at its start, if the system allows it.
   /// @returns how many more files the system allows, at most `count`.
   virtual uint64_t allow_more_files(uint64_t count) { return count; }

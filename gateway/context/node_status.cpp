@@ -32,6 +32,44 @@ std::string take_tls_conflict(nlohmann::json& members) {
   return {};
 }
 
+/// The same for the lists of config::secret_state.
+std::string take_secret_conflict(nlohmann::json& members) {
+  std::map<std::string, config::secret_state> all;
+  for (auto& m : members) {
+    all[config::text_in(m, "name")] = {config::texts_in(m, "secrets_running"), config::texts_in(m, "secrets_next")};
+    m.erase("secrets_running");
+    m.erase("secrets_next");
+  }
+  for (const auto& [name, x] : all)
+    for (const auto& [other_name, other] : all)
+      if (name != other_name && x.next != x.running && !x.would_link_with(other))
+        return fmt::format("a restart would cut {} off from {}: each must know the first secret of the other, and the "
+                           "secret file of {} has changed",
+                           name, other_name, name);
+  return {};
+}
+
+/// Fails the stop check if a member could not start or link again with the files that it has now.
+void note_obstacles_to_restart(nlohmann::json& status) {
+  std::string obstacle;
+  auto note = [&](const char* field, const std::string& conflict) {
+    if (!conflict.empty())
+      status[field] = obstacle = conflict;
+  };
+  note("tls_conflict", take_tls_conflict(status["members"]));
+  note("secret_conflict", take_secret_conflict(status["members"]));
+  for (const auto& m : config::list_in(status, "members")) {
+    std::string_view cause = m.contains("unusable_tls_files")                  ? "it cannot use its new TLS files"
+                             : m.contains("unusable_secret_file")              ? "it cannot use its secret file"
+                             : config::field_in(m, "certificate_left_ms") == 0 ? "its certificate has expired"
+                                                                               : "";
+    if (!cause.empty())
+      obstacle = fmt::format("{} could not start again, because {}", config::text_in(m, "name"), cause);
+  }
+  if (!obstacle.empty() && status.contains("stop_check"))
+    status["stop_check"]["cluster"] = obstacle;
+}
+
 } // namespace
 
 std::string own_troubles(const resp::environment& env) {
@@ -47,6 +85,11 @@ std::string own_troubles(const resp::environment& env) {
     troubles["unusable_tls_files"] = true;
   if (auto trust = env.facts().tls_trust(); !trust.chain.empty() || !trust.trusted.empty())
     troubles.update({{"tls_chain", trust.chain}, {"tls_trusted", trust.trusted}});
+  auto secret = env.facts().secret();
+  if (secret.is_unusable)
+    troubles["unusable_secret_file"] = true;
+  if (!secret.running.empty())
+    troubles.update({{"secrets_running", secret.running}, {"secrets_next", secret.next}});
   if (auto names = env.facts().slow_peers(); !names.empty())
     troubles["slow_peers"] = names;
   return json_text(troubles);
@@ -75,16 +118,7 @@ std::function<std::string(std::string)> status_completer(resp::environment& env)
       if (auto told = parse_json(value_or(troubles, config::text_in(m, "name"), {}));
           told.is_object() && config::text_in(m, "state") == "up")
         m.update(told);
-    auto tls_obstacle = take_tls_conflict(tree["members"]);
-    if (!tls_obstacle.empty())
-      tree["tls_conflict"] = tls_obstacle;
-    for (const auto& m : config::list_in(tree, "members"))
-      if (m.contains("unusable_tls_files"))
-        tls_obstacle = config::text_in(m, "name") + " could not start again, because it cannot use its new TLS files";
-      else if (config::field_in(m, "certificate_left_ms") == 0)
-        tls_obstacle = config::text_in(m, "name") + " could not start again, because its certificate has expired";
-    if (!tls_obstacle.empty() && tree.contains("stop_check"))
-      tree["stop_check"]["cluster"] = tls_obstacle;
+    note_obstacles_to_restart(tree);
     tree["verdict"] = verdict_of(tree);
     return json_text(tree);
   };

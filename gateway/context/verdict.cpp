@@ -94,7 +94,7 @@ private:
     return x.contains(field) ? std::optional{number_in(x, field)} : std::nullopt;
   }
 
-  static bool is_relayed(const json& m) { return text_in(m, "why").contains("requests go through"); }
+  static bool is_relayed(const json& m) { return m.contains("via"); }
 
   /// Such a node may have missed the failovers that the others have made without it.
   bool is_unfit_itself() const {
@@ -190,6 +190,8 @@ private:
     if (m.contains("unusable_tls_files"))
       add(level::warning, name + " cannot use its new TLS files",
           "it keeps the old ones, and would not start again. Its log has the cause");
+    if (m.contains("unusable_secret_file"))
+      add(level::warning, name + " cannot use its secret file", "it would not start again. Its log has the cause");
     if (auto left = age_in(m, "certificate_left_ms"))
       add(level::warning,
           fmt::format("the certificate of {} {}", name,
@@ -253,6 +255,7 @@ private:
     add_field(number_in(counters_, "tombstone_level") > 1 ? level::failing : level::warning, "tombstones",
               "tombstones pile up");
     add_field(level::warning, "tls_conflict", "the members' TLS files do not match");
+    add_field(level::warning, "secret_conflict", "the members' secret files do not match");
     add_field(level::failing, "slow_links", "the links are too slow");
     if (auto text = text_in(status_, "paused"); !text.empty())
       found_.push_back({level::warning, "a change is paused", text + "; `crema ctl resume` continues it"});

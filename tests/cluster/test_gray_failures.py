@@ -35,6 +35,7 @@ class BrokenLink(ClusterCase):
         wait_until(lambda: f"requests go through {third.name}" in near.ctl("status").stdout, SETTLES, "there is a route")
         wait_until(lambda: any(x.name in lagging(near) for x in (near, far)), SETTLES, "one end of the link is left out")
         self.assertIn("no direct link", near.ctl("status").stdout)
+        self.assertIn(f"the link to {far.name} is broken", near.ctl("events").stdout)
         self.assertIn("to be repaired", near.status()["strong"][0]["waits_for"])
         self.assertEqual([near.ask("INCR", "k") for _ in range(3)], [1, 2, 3])
         keys = {f"k{i}".encode() for i in range(40)}

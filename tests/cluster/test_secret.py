@@ -70,6 +70,17 @@ class Secret(ClusterCase):
         newcomer.start()
         wait_until(lambda: "n4" in n1.ctl("status").stdout, SOON, "with the secret it may ask to join")
 
+    def test_the_stop_check_fails_if_the_secret_file_would_lock_a_node_out(self):
+        cluster = self.cluster(start=False, buckets=BUCKETS, peers={"secret_file": "secret"})
+        old, new, file = self.secret(cluster), self.secret(cluster, "other"), cluster.directory / "secret"
+        node = cluster.start()["n1"]
+        for text, complaint in ((new + old, "a restart would cut"), ("short\n", "cannot use its secret file"), (old + new, None)):
+            file.write_text(text)
+            if complaint:
+                wait_until(lambda complaint=complaint: complaint in node.ctl("ok-to-stop").stderr, SOON, complaint)
+        self.assertEqual(node.ctl("ok-to-stop", "--wait", int(SOON)).returncode, 0)
+        self.assertNotIn("secrets_", json.dumps(node.status()))
+
     def test_a_member_that_requires_a_proof_is_not_forced_out_but_its_proxy_is(self):
         cluster = self.cluster(2)
         n1, n2 = cluster

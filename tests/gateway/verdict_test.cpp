@@ -57,6 +57,7 @@ TEST_F(Verdict, NamesASlowLinkBetweenTwoOthersUnlessOneOfThemIsTheCause) {
 TEST_F(Verdict, DoesNotCallAMemberDownThatRequestsReach) {
   take_down(1);
   status["members"][1]["why"] = "no heartbeat; requests go through n3";
+  status["members"][1]["via"] = "n3";
   EXPECT_EQ(first_line(), "warning: the link to n2 is broken; all buckets still serve");
 }
 

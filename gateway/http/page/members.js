@@ -4,7 +4,7 @@
 const colours = ["#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#b8a800", "#8a8f98"];
 let marked = null; // The member that the graphs and the ring single out.
 
-const isRelayed = m => (m.why ?? "").includes("requests go through");
+const isRelayed = m => "via" in m;
 
 /// The members by zone and name, with what this node sees of them. If there are more than colours, a zone has one.
 function membersOf({status, topology}) {
