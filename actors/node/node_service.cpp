@@ -56,6 +56,10 @@ std::string with_rejections(const node_state& st, std::string text) {
 void update_condition(node_self self) {
   auto& st = self->state;
   st.facts = facts_of(st);
+  std::erase_if(st.unfit_since, [&st](const auto& x) { return st.facts.fault_of(x.first).empty(); });
+  for (const auto& m : st.ring->members)
+    if (!st.facts.fault_of(m.id).empty())
+      st.unfit_since.try_emplace(m.id, self->clock().now().time_since_epoch());
   auto before = std::exchange(st.condition, protocol::assess(*st.ring, st.facts));
   st.condition.strong_outage = with_rejections(st, st.condition.strong_outage);
   for (auto& [bucket, cure] : st.condition.unserved)

@@ -41,7 +41,8 @@ struct node_state {
   node_options options;
   std::vector<caf::actor> coordinators, replicas;
   caf::actor ring_manager, gossiper, handoff;
-  std::map<node_id, peer> peers; // All members but this node.
+  std::map<node_id, peer> peers;                      // All members but this node.
+  std::map<node_id, protocol::monotonic> unfit_since; // As this node has noticed it, also of itself.
   std::map<node_id, peer_linked> links;
   int lane_links = 0; // The open links of single lanes.
   /// Orderly stop: the actors told to stop and not gone yet; then comes the next group.

@@ -160,6 +160,8 @@ nlohmann::json status_json(node_self self) {
                        {"primaries", led[m.id]}});
     if (auto fault = st.facts.fault_of(m.id); !fault.empty())
       members.back()["unfit"] = std::move(fault);
+    if (const auto* since = find_value(st.unfit_since, m.id))
+      members.back()["unfit_ms"] = in_ms(now - *since);
     if (p.via)
       members.back()["via"] = st.env->name_of(*p.via);
     if (m.is_vacated())

@@ -70,11 +70,13 @@ protocol::vital_signs signs_of(const node_state& st, const condition_board::entr
   return signs;
 }
 
-void log_fault(spdlog::logger& log, const protocol::own_fault& before, const protocol::own_fault& now) {
+void log_fault(const node_env& env, const protocol::own_fault& before, const protocol::own_fault& now) {
   if (now.why != before.why)
-    now.why.empty() ? log.info("this node is fit again") : log.error("this node is unfit: {}", now.why);
+    env.record({.kind = protocol::event_kind::node,
+                .text = env.name + (now.why.empty() ? " is fit again" : " is unfit: " + now.why),
+                .is_warning = !now.why.empty()});
   if (now.steps_aside && !before.steps_aside)
-    log.warn("clients are disconnected, and other nodes take over until this one is fit again");
+    env.log->warn("clients are disconnected, and other nodes take over until this one is fit again");
 }
 
 /// A budget at its limit can fill up many times a second, so the log repeats the warning only once a minute.
@@ -150,7 +152,7 @@ void check_vitals(node_self self) {
     return;
   st.env->shared.write().condition.change([&fault](auto& x) { x.fault = fault; });
   update_condition(self);
-  log_fault(*st.env->log, board.fault, fault); // Last, because the log may be on the disk that hangs.
+  log_fault(*st.env, board.fault, fault); // Last, because the log may be on the disk that hangs.
 }
 
 } // namespace crema

@@ -438,7 +438,11 @@ void restore_run::set_budgets() {
     failures_.add("maxmemory was not restored: set it with `crema ctl bucket set`");
   // A killed restore leaves such a bucket, but so may an operator, whose keys a budget would evict.
   for (const auto& step : plan_.steps)
-    if (step.absent_budget > 0 && !has_created)
+    if (step.absent_budget > 0 && has_created)
+      std::cerr << fmt::format("note: bucket {0} gets the budget of the backup; to remove it: crema ctl bucket set {0} "
+                               "maxmemory=0\n",
+                               step.into);
+    else if (step.absent_budget > 0)
       std::cerr << fmt::format("warning: bucket {0} has no budget here; to give it that of the backup: crema ctl "
                                "bucket set {0} maxmemory={1} maxmemory_policy={2}\n",
                                step.into, step.absent_budget, text_in(step.saved->settings, "maxmemory_policy"));

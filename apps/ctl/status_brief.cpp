@@ -31,7 +31,7 @@ json brief_members(std::vector<json> members) {
     if (m.contains("slow"))
       m["state"] = text_in(m, "state") + ", slow";
     for (const char* name : {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit",
-                             "epoch", "awaited", "avoids_this_node", "via", "unusable_secret_file"})
+                             "unfit_ms", "epoch", "awaited", "avoids_this_node", "via", "unusable_secret_file"})
       m.erase(name);
   }
   auto heard = members;

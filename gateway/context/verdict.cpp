@@ -180,7 +180,7 @@ private:
     auto name = text_in(m, "name"), why = text_in(m, "why");
     lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
     if (m.contains("unfit"))
-      add(level::warning, name + " is unfit", text_in(m, "unfit"));
+      add(level::warning, name + " is unfit", text_in(m, "unfit"), age_in(m, "unfit_ms"));
     if (is_relayed(m) && (text_in(m, "state") == "up" || !(m.contains("slow") || m.contains("avoids_this_node"))))
       add(level::warning, "the link to " + name + " is broken", why, age_in(m, "down_ms"));
     if (field_in(m, "drained") == true)

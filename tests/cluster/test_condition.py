@@ -159,8 +159,11 @@ class HungDisk(ClusterCase):
         wait_until(lambda: str(node.ask("PING")).startswith("DRAINED"), SOON, "clients are sent away")
         self.assertEqual(probes(node, "/ready", "/live"), [503, 200])
         wait_until(lambda: probes(node, "/live") == [503], 2 * SOON, "/live fails", every=0.5)
+        other = node.cluster["n1"]
+        self.assertIn("age_ms", next(x for x in other.status()["verdict"]["findings"] if "n2 is unfit" in x["text"]))
         node.hold.unlink()
         wait_until(lambda: probes(node, "/ready", "/live") == [200, 200], SOON, "the node is fit again")
+        wait_until(lambda: "n2 is unfit" in other.ctl("events").stdout, SOON, "the events tell of it afterwards")
 
     def check_that_a_worker_stays(self, size):
         cluster = self.start(size)

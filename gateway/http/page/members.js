@@ -41,7 +41,7 @@ function stateOf(m) {
   if (m.state !== "up")
     return ["bad", m.state === "down" ? `✕ down for ${duration(m.down_ms)}` : "✕ not seen"];
   if (m.unfit)
-    return ["bad", "✕ unfit"];
+    return ["bad", "unfit_ms" in m ? `✕ unfit for ${duration(m.unfit_ms)}` : "✕ unfit"];
   if (m.slow)
     return ["warn", "! slow"];
   const also = (m.change !== "member" ? `, ${m.change}` : "") + (m.drained ? ", drained" : "");
