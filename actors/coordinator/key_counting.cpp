@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 
 namespace crema {
 
@@ -24,10 +25,10 @@ struct key_total {
   }
 };
 
-/// Asks the best owner of each partition, and ends one of the waits of `total`. The partitions of a node that is lost
-/// meanwhile are asked for again, up to `tries` times.
+/// Asks the best owner of each partition, and ends one of the waits of `total`. An owner that is lost meanwhile, or
+/// whose copy is being filled, is replaced by the next one. @param passed_over the owners that have failed so far.
 void count_partitions(listing_port& port, const std::shared_ptr<key_total>& total,
-                      const std::vector<partition_id>& partitions, int tries) {
+                      const std::vector<partition_id>& partitions, const std::set<node_id>& passed_over) {
   const auto& nodes = port.nodes();
   const auto* bucket = nodes.ring().find_bucket(total->query.bucket);
   if (bucket == nullptr)
@@ -40,31 +41,42 @@ void count_partitions(listing_port& port, const std::shared_ptr<key_total>& tota
   for (auto partition : partitions) {
     auto owners = nodes.ring().owners_of(partition, *bucket);
     std::stable_sort(owners.begin(), owners.end(), [&](node_id a, node_id b) { return place(a) < place(b); });
-    auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return nodes[o].usable; });
+    auto owner = std::find_if(owners.begin(), owners.end(),
+                              [&](node_id o) { return nodes[o].usable && !passed_over.contains(o); });
     if (owner == owners.end())
-      return total->add(0, fmt::format("NOQUORUM no owner of partition {} is reachable", partition));
+      return total->add(0, fmt::format("NOQUORUM no owner of partition {} is reachable{}", partition,
+                                       passed_over.empty() ? "" : " and has a complete copy"));
     auto& request = requests[{*owner, port.request_group(*owner, partition)}];
     request.bucket = bucket->id;
     request.partitions.push_back(partition);
   }
   total->waiting += requests.size();
   for (const auto& [where, request] : requests)
-    port.count(
-        where.first, request,
-        [&port, total, tries, node = where.first, asked = request.partitions](uint64_t keys, const std::string& error) {
-          auto is_lost = !error.empty() && !port.nodes()[node].usable;
-          is_lost&& tries > 1 ? count_partitions(port, total, asked, tries - 1) : total->add(keys, error);
-        });
+    port.count(where.first, request,
+               [&port, total, passed_over, node = where.first, asked = request.partitions](result<uint64_t> keys) {
+                 auto is_lost = !port.nodes()[node].usable;
+                 if (keys || (!is_lost && keys.error().why != errc::incomplete))
+                   return total->add(keys.value_or(0), keys ? "" : keys.error().text);
+                 auto failed = passed_over;
+                 if (is_lost || asked.size() == 1) {
+                   failed.insert(node);
+                   return count_partitions(port, total, asked, failed);
+                 }
+                 // The node may have the only complete copy of some of them, so each half is asked for again.
+                 auto middle = asked.begin() + std::ssize(asked) / 2;
+                 ++total->waiting;
+                 count_partitions(port, total, {asked.begin(), middle}, failed);
+                 count_partitions(port, total, {middle, asked.end()}, failed);
+               });
   total->add(0, {});
 }
 
 } // namespace
 
 void count_keys(listing_port& port, const count_query& query) {
-  constexpr int tries_max = 4;
   std::vector<partition_id> all(port.nodes().ring().partitions());
   std::iota(all.begin(), all.end(), partition_id{0});
-  count_partitions(port, std::make_shared<key_total>(key_total{query}), all, tries_max);
+  count_partitions(port, std::make_shared<key_total>(key_total{query}), all, {});
 }
 
 } // namespace crema

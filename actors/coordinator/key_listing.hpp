@@ -25,7 +25,7 @@ public:
   virtual void ask_clock(node_id at, vnode_id vnode, std::function<void(result<protocol::dot_clock>)> then) = 0;
   /// One request can name the partitions of a node that have the same group. @pre the node is usable.
   virtual size_t request_group(node_id at, partition_id partition) const = 0;
-  using counted = std::function<void(uint64_t keys, const std::string& error)>;
+  using counted = std::function<void(result<uint64_t> keys)>;
   virtual void count(node_id at, const count_request& what, const counted& then) = 0;
   /// Asks the replica that has the first of the request's partitions. `then` may be called at once.
   virtual void ask_feed(node_id at, feed_request what, std::function<void(result<std::string>)> then) = 0;

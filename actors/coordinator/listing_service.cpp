@@ -75,19 +75,19 @@ void listing_service::count(node_id at, const count_request& what, const counted
   counts_.emplace(number, std::pair{at, then});
   ask_replica(
       peers_[to_index(at)], what.partitions.front(), what, count_timeout,
-      [this, number](const count_reply& r) { end_count(number, r.keys, {}); },
-      [this, number](const caf::error& e) { end_count(number, 0, text_of(e)); });
+      [this, number](const count_reply& r) { end_count(number, r.keys); },
+      [this, number](const caf::error& e) { end_count(number, fail(errc_of(e), text_of(e))); });
 }
 
-void listing_service::end_count(uint64_t number, uint64_t keys, const std::string& error) {
+void listing_service::end_count(uint64_t number, result<uint64_t> keys) {
   if (auto count = counts_.extract(number))
-    count.mapped().second(keys, error);
+    count.mapped().second(std::move(keys));
 }
 
 void listing_service::end_lost_counts() {
   auto is_lost = [this](const auto& x) { return !peers_[to_index(x.second.first)].usable(); };
   while (const auto* lost = first_where(counts_, is_lost)) // The callback may begin another count.
-    end_count(lost->first, 0, peers_[to_index(lost->second.first)].why);
+    end_count(lost->first, fail(errc::no_quorum, peers_[to_index(lost->second.first)].why));
 }
 
 void listing_service::submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) {

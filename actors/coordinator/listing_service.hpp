@@ -38,7 +38,7 @@ private:
   template <class Request, class OnReply, class OnError>
   void ask_replica(const coordinator_peer& p, partition_id partition, Request what, std::chrono::milliseconds timeout,
                    OnReply on_reply, OnError on_error);
-  void end_count(uint64_t number, uint64_t keys, const std::string& error);
+  void end_count(uint64_t number, result<uint64_t> keys);
   protocol::monotonic now() const { return self_.clock().now().time_since_epoch(); }
 
   loop_actor& self_;

@@ -146,10 +146,10 @@ private:
     count_request request;
     request.bucket = bucket_.id;
     request.partitions = {query_.what.partition};
-    port_.count(*owner, request, [self = shared_from_this()](uint64_t keys, const std::string& error) {
-      self->page_.end = error.empty();
-      if (self->page_.end)
-        self->page_.counts = {keys, 0, 0, 0};
+    port_.count(*owner, request, [self = shared_from_this()](const result<uint64_t>& keys) {
+      self->page_.end = keys.has_value();
+      if (keys)
+        self->page_.counts = {*keys, 0, 0, 0};
       self->answer();
     });
   }

@@ -300,7 +300,7 @@ void shard::drop(const protocol::drop_task& task, const answer_fn& answer) {
 }
 
 result<uint64_t> shard::count_keys(vnode_id id) {
-  CREMA_TRY(auto* at, vnodes_.find(id));
+  CREMA_TRY(auto* at, vnodes_.find_whole(id));
   uint64_t keys = 0;
   auto now_ms = env_->wall_ms();
   auto lww = at->node.rule() == conflict_rule::lww;

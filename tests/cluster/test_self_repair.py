@@ -308,6 +308,17 @@ class SelfRepair(RepairCase):
         self.assertEqual(run_tool(node, "rebuild", "--config").returncode, 0)
         self.wait_repaired(node.start(), times=0, dbs=(0, 1))
 
+    def test_a_copy_that_is_being_filled_is_not_counted(self):
+        cluster = self.filled(EVENTUAL_AND_CAUSAL[:1], sync={"mb_per_s_max": 1})
+        with cluster["n1"].client() as client:
+            client.pipeline([("KV.PUT", f"large-{i}", "x" * 50_000, "W", "all") for i in range(200)])
+        node = cluster["n2"]
+        node.terminate()
+        self.assertEqual(run_tool(node, "rebuild", "--config").returncode, 0)
+        node.start()
+        wait_until(lambda: node.sees("n1", "up") and node.sees("n3", "up"), HEALS, "the node has its links")
+        self.assertEqual([x.ask("DBSIZE") for x in cluster], [len(VALUES) + 200] * 3)
+
     def test_a_rebuild_knows_the_buckets_that_are_not_in_the_file(self):
         node = self.filled(STRONG)["n2"]
         self.assertEqual(node.ctl("bucket", "create", "lone", "n=1").returncode, 0)
