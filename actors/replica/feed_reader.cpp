@@ -107,8 +107,13 @@ void feed_reader::age_logs() {
   }
   for (auto* at : owned) {
     auto bytes = at->estimated_log_bytes();
-    at->kept.on_time(env_->own_time(), budgets.at(at->id.bucket).limits_for(bytes), at->node.clock(), at->trimmed,
-                     bytes);
+    // A write ages only once all owners have it. Before that, a network partition may hide it from every consumer.
+    auto stable = at->trimmed;
+    stable.join(at->trim_later);
+    stable.meet(at->node.clock());
+    auto entries = protocol::count(stable.missing_from(at->trimmed));
+    at->kept.on_time(env_->own_time(), budgets.at(at->id.bucket).limits_for(bytes), stable, at->trimmed,
+                     bytes / std::max<uint64_t>(at->log_entries(), 1) * entries);
   }
 }
 

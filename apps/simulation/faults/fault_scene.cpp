@@ -46,9 +46,10 @@ bool fault_scene::may_strike() {
 
 bool fault_scene::disk_may_be_lost() const {
   const auto& ring = w.newest_ring();
-  auto others_are_in_sync = all_of(ring.roles, [this](const auto& x) {
+  auto others_are_in_sync = all_of(ring.roles, [&](const auto& x) {
     const auto& nodes = x.second.in_sync;
-    return any_of(nodes, [this](node_id id) { return w.index_of(id) != fragile; });
+    // Nobody can tell whether a member whose data directory was never recorded has lost its disk too.
+    return any_of(nodes, [&](node_id id) { return w.index_of(id) != fragile && ring.find(id)->directory != 0; });
   });
   auto members = ring.members.size();
   return w.member(fragile) && !dead && others_are_in_sync && (members == 1 || w.met_by(fragile) * 2 > members - 1);
