@@ -27,7 +27,7 @@ std::set<node_id> lease_keeper::peers_to_ask() const {
   for (const auto& [node, x] : callers_)
     if (x.epoch > ring_->epoch) // Its ring may make it a partner, which needs signs of life until this node has it too.
       peers.insert(node);
-  if (disk_limps_) // The status of every member names a limping disk.
+  if (env_->own_time() < tells_all_until_) // The status of every member names a limping disk, until it has recovered.
     for (const auto& m : ring_->members)
       peers.insert(m.id);
   peers.erase(env_->self);
@@ -93,6 +93,7 @@ void lease_keeper::on_linked(node_id node, uint16_t version) {
 
 void lease_keeper::on_unlinked(node_id node) {
   older_peers_.erase(node);
+  env_->shared.write().leases.set_sync_times(node, {});
   env_->shared.write().leases.with([=](node_leases& x) { x.on_link(node, false); });
 }
 
@@ -110,6 +111,8 @@ bool lease_keeper::on_time() {
                           "are much quicker",
                           disk.held / std::chrono::milliseconds{1})
         : env_->log->info("the disk is quick again");
+  if (constexpr std::chrono::seconds recovery_told_for{10}; disk_limps_)
+    tells_all_until_ = now + recovery_told_for;
   if (!takes_part()) {
     listened_to_.clear();
     return runs_;

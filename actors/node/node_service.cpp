@@ -53,13 +53,18 @@ std::string with_rejections(const node_state& st, std::string text) {
   return protocol::with_rejections(std::move(text), *st.ring, is_up, st.env->shared->condition.get().rejecting);
 }
 
+void note_since(node_self self, std::map<node_id, protocol::monotonic>& since,
+                const std::function<bool(node_id)>& holds) {
+  std::erase_if(since, [&holds](const auto& x) { return !holds(x.first); });
+  for (const auto& m : self->state.ring->members)
+    if (holds(m.id))
+      since.try_emplace(m.id, self->clock().now().time_since_epoch());
+}
+
 void update_condition(node_self self) {
   auto& st = self->state;
   st.facts = facts_of(st);
-  std::erase_if(st.unfit_since, [&st](const auto& x) { return st.facts.fault_of(x.first).empty(); });
-  for (const auto& m : st.ring->members)
-    if (!st.facts.fault_of(m.id).empty())
-      st.unfit_since.try_emplace(m.id, self->clock().now().time_since_epoch());
+  note_since(self, st.unfit_since, [&st](node_id x) { return !st.facts.fault_of(x).empty(); });
   auto before = std::exchange(st.condition, protocol::assess(*st.ring, st.facts));
   st.condition.strong_outage = with_rejections(st, st.condition.strong_outage);
   for (auto& [bucket, cure] : st.condition.unserved)

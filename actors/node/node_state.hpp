@@ -41,8 +41,8 @@ struct node_state {
   node_options options;
   std::vector<caf::actor> coordinators, replicas;
   caf::actor ring_manager, gossiper, handoff;
-  std::map<node_id, peer> peers;                      // All members but this node.
-  std::map<node_id, protocol::monotonic> unfit_since; // As this node has noticed it, also of itself.
+  std::map<node_id, peer> peers;                                     // All members but this node.
+  std::map<node_id, protocol::monotonic> unfit_since, limping_since; // As this node has noticed it, also of itself.
   std::map<node_id, peer_linked> links;
   int lane_links = 0; // The open links of single lanes.
   /// Orderly stop: the actors told to stop and not gone yet; then comes the next group.
@@ -99,6 +99,9 @@ caf::result<welcome> on_hello(node_self self, const hello& x);
 // node_service.cpp: does it serve clients, and whom are they sent to if not?
 /// Assesses the node anew, and tells the gateway, the Sentinel board and the peers.
 void update_condition(node_self self);
+/// Keeps in `since` the members for which a condition holds, each with the time at which it was first seen to.
+void note_since(node_self self, std::map<node_id, protocol::monotonic>& since,
+                const std::function<bool(node_id)>& holds);
 /// Corrects the advice in `text` for members that seem lost, but are running and refuse the link.
 std::string with_rejections(const node_state& st, std::string text);
 void set_drained(node_self self, bool drained);

@@ -53,12 +53,9 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
     auto cure = with_rejections(st, protocol::cure_of_bucket(*st.ring, b, st.facts));
-    std::string slow_disk; // The member whose disk is the only obstacle.
     for (const auto& [node, count] : found.lagging)
-      if (auto x = obstacle_of(st, node); is_up(node) && !x.cure.empty() && !cure.contains(x.cure)) {
-        slow_disk = cure.empty() && x.is_slow_disk ? st.env->name_of(node) : "";
-        cure += (cure.empty() ? "" : "; ") + x.cure;
-      }
+      if (auto x = obstacle_of(st, node); is_up(node) && !x.empty() && !cure.contains(x))
+        cure += (cure.empty() ? "" : "; ") + x;
     if (cure.empty() && !st.env->time_is_confirmed())
       cure = "most members' clocks to agree, before keys with an expiry are served: set the clocks (NTP), or start the "
              "members that are down";
@@ -68,8 +65,6 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
                     {"not_in_sync", lagging},
                     {"read_only", protocol::ranges(found.read_only)},
                     {"waits_for", cure}});
-    if (!slow_disk.empty())
-      list.back()["slow_disk"] = slow_disk;
     if (!found.without_quorum.empty() && protocol::serves_all_after_failover(*st.ring, b, able))
       list.back()["fails_over"] = true;
   }
@@ -162,6 +157,9 @@ nlohmann::json status_json(node_self self) {
       members.back()["unfit"] = std::move(fault);
     if (const auto* since = find_value(st.unfit_since, m.id))
       members.back()["unfit_ms"] = in_ms(now - *since);
+    if (const auto* since = find_value(st.limping_since, m.id); since != nullptr && p.up)
+      members.back().update({{"slow_sync_ms", in_ms(st.env->shared->leases.sync_times_of(m.id).held)},
+                             {"slow_disk_ms", in_ms(now - *since)}});
     if (p.via)
       members.back()["via"] = st.env->name_of(*p.via);
     if (m.is_vacated())
@@ -396,6 +394,8 @@ void on_status(node_self self, const status_query& query) {
   all->sums["unfit"] = st.condition.fault.why.empty() ? 0 : 1;
   if (!st.condition.fault.why.empty())
     all->status["unfit"] = st.condition.fault.why;
+  if (st.condition.fault.steps_aside)
+    all->status["steps_aside"] = true;
   if (!st.out_of_memory.empty())
     all->status["out_of_memory"] = st.out_of_memory;
   if (auto strong = strong_json(st, all->sums); !strong.empty())

@@ -139,6 +139,7 @@ void check_vitals(node_self self) {
     probe_disk(st, now);
   ask_lanes(self, now);
   steer_sentinel_master(self);
+  note_since(self, st.limping_since, [&st](node_id x) { return st.env->shared->leases.sync_times_of(x).is_limping(); });
   if (auto stall = cure_of_stall(st, self->clock().now().time_since_epoch()); stall != board.stall)
     st.env->shared.write().condition.change([&stall](auto& x) { x.stall = std::move(stall); });
   if (fault.why.empty()) { // The log may be on a disk that hangs.

@@ -8,18 +8,17 @@
 
 namespace crema {
 
-obstacle obstacle_of(const node_state& st, node_id owner) {
+std::string obstacle_of(const node_state& st, node_id owner) {
   if (auto disk = st.env->shared->leases.sync_times_of(owner); disk.is_limping())
-    return {fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
-                        st.env->name_of(owner), disk.held / std::chrono::milliseconds{1}),
-            true};
+    return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
+                       st.env->name_of(owner), disk.held / std::chrono::milliseconds{1});
   if (owner != st.env->self && st.env->shared->leases.pace_of(owner).peer != protocol::peer_pace::quick)
-    return {st.env->name_of(owner) + " to be quick again"};
+    return st.env->name_of(owner) + " to be quick again";
   std::string links;
   for (const auto& [node, peer] : st.peers)
     if (peer.via && (owner == node || owner == st.env->self))
       links += (links.empty() ? "" : ", ") + st.env->name_of(node);
-  return {links.empty() ? "" : fmt::format("the link between {} and {} to be repaired", st.env->name, links)};
+  return links.empty() ? "" : fmt::format("the link between {} and {} to be repaired", st.env->name, links);
 }
 
 std::function<bool(node_id)> who_takes_requests(const node_state& st) {
@@ -79,7 +78,7 @@ std::string cure_of_stall(const node_state& st, protocol::monotonic now) {
       cures.push_back(fmt::format("{} to recover or to be replaced ({})", name, fault));
     else
       cures.push_back(hindered.without_room.contains(node) ? "free space on the disk of " + name
-                                                           : obstacle_of(st, node).cure);
+                                                           : obstacle_of(st, node));
   }
   if (!down.empty())
     cures.insert(cures.begin(), protocol::start_or_remove(ring, down));

@@ -5,13 +5,8 @@
 
 namespace crema {
 
-/// The reason why a running replica is not in sync.
-struct obstacle {
-  std::string cure; ///< Worded to follow "waits for". Empty if this node knows of no reason.
-  bool is_slow_disk = false;
-};
-
-obstacle obstacle_of(const node_state& st, node_id owner);
+/// The reason why a running replica is not in sync, worded to follow "waits for". Empty if this node knows of none.
+std::string obstacle_of(const node_state& st, node_id owner);
 std::function<bool(node_id)> who_takes_requests(const node_state& st);
 /// True if this node has only just learned of the peer, which may well be running.
 bool is_being_dialled(const node_state::peer& p, protocol::monotonic now);

@@ -57,7 +57,7 @@ public:
     add_notes();
     std::stable_sort(found_.begin(), found_.end(), [](const auto& a, const auto& b) { return a.rank < b.rank; });
     constexpr std::array<const char*, 3> words{"failing", "warning", "note"};
-    auto is_failing = !failing_.empty() || has(level::failing);
+    auto is_failing = !failing_.empty() || has(level::failing) || status_.contains("steps_aside");
     json all{{"level", is_failing            ? "failing"
                        : has(level::warning) ? "warning"
                                              : "ok"},
@@ -181,6 +181,11 @@ private:
     lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
     if (m.contains("unfit"))
       add(level::warning, name + " is unfit", text_in(m, "unfit"), age_in(m, "unfit_ms"));
+    else if (m.contains("slow_sync_ms"))
+      add(level::warning, "the disk of " + name + " is slow",
+          fmt::format("a sync took {} ms, and it has not been quick for long enough since",
+                      number_in(m, "slow_sync_ms")),
+          age_in(m, "slow_disk_ms"));
     if (is_relayed(m) && (text_in(m, "state") == "up" || !(m.contains("slow") || m.contains("avoids_this_node"))))
       add(level::warning, "the link to " + name + " is broken", why, age_in(m, "down_ms"));
     if (field_in(m, "drained") == true)
@@ -338,7 +343,6 @@ private:
   /// Buckets in the same trouble share a line.
   void add_buckets() {
     std::map<std::string, name_list> by_trouble;
-    std::map<std::string, std::string> brief_of;
     name_list short_of_copies;
     auto strong = list_in(status_, "strong"), buckets = list_in(status_, "buckets");
     for (const auto& b : buckets) {
@@ -356,8 +360,6 @@ private:
                               trouble.empty() ? "" : "; ", trouble);
       if (lacks_quorum || is_unserved)
         failing_.push_back(name);
-      else if (row != nullptr && row->contains("slow_disk"))
-        brief_of[trouble] = "the disk of " + text_in(*row, "slow_disk") + " is slow";
       if (!trouble.empty())
         by_trouble[trouble].push_back(name);
       else if (number_in(b, "copies_live") < number_in(b, "copies_wanted"))
@@ -365,7 +367,7 @@ private:
     }
     fails_everywhere_ = failing_.size() == buckets.size();
     for (const auto& [trouble, names] : by_trouble)
-      found_.push_back({level::warning, brief_of[trouble], buckets_in_words(names, buckets.size()) + ": " + trouble});
+      found_.push_back({level::warning, "", buckets_in_words(names, buckets.size()) + ": " + trouble});
     if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
       add(level::warning, "some replicas are behind",
           "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
@@ -435,7 +437,8 @@ private:
       if (x.rank != level::note && !x.brief.empty())
         causes.push_back(x.brief);
     auto effect =
-        !failing_.empty()
+        status_.contains("steps_aside") ? "this node sends its clients to the others"
+        : !failing_.empty()
             ? (is_unfit_itself() ? "requests at this node fail in " : "requests fail in ") +
                   (fails_everywhere_ && failing_.size() > 1 ? "all buckets" : buckets_in_words(failing_, SIZE_MAX))
         : has(level::failing)                ? "some requests may be refused"

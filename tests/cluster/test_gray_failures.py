@@ -94,7 +94,6 @@ class SlowOwner(ClusterCase):
         self.write_until(node, lambda: slow.name in lagging(node), "the slow node is left out")
         self.assertIsNot(primary_of(cluster, node), slow)
         self.assertIn(f"the disk of {slow.name}", node.status()["strong"][0]["waits_for"])
-        self.assertEqual(node.status()["strong"][0]["slow_disk"], slow.name)
         other.kill()
         wait_until(lambda: other.name in lagging(node), SETTLES, "the dead node is left out")
         wait_until(lambda: node.ask("SET", "other", 1) == "OK", SETTLES, "writes go on with the slow node")
@@ -112,6 +111,18 @@ class SlowOwner(ClusterCase):
         self.assertEqual(node.status()["epoch"], epoch, "the roles do not flap")
         switch.unlink()
         self.write_until(node, lambda: not lagging(node), "the node is in sync again")
+
+    def test_slow_disks_that_stay_in_sync_are_named(self):
+        cluster = self.start()
+        for name in ("n1", "n3"):
+            (cluster.directory / f"slow-{name}").touch()
+
+        def named():
+            return [x["text"].split(":")[0] for x in cluster["n2"].status()["verdict"]["findings"] if "age_ms" in x]
+        self.write_until(cluster["n2"], lambda: {"the disk of n1 is slow", "the disk of n3 is slow"} <= set(named()), "both are named")
+        for name in ("n1", "n3"):
+            (cluster.directory / f"slow-{name}").unlink()
+        self.write_until(cluster["n2"], lambda: not named(), "the findings end")
 
     def test_a_change_of_members_does_not_take_a_slow_disk_back(self):
         cluster = self.start({"name": "shop", "db": 1, "mode": "strong"})

@@ -96,7 +96,7 @@ TEST_F(Verdict, GivesASlowMemberOneCauseAndItsAge) {
 TEST_F(Verdict, NamesASlowDiskInItsFirstLine) {
   status["strong"][0]["waits_for"] =
       "the disk of n2 to be quick again (a sync took 233 ms), or the node to be replaced";
-  status["strong"][0]["slow_disk"] = "n2";
+  status["members"][1]["slow_sync_ms"] = 233;
   EXPECT_EQ(first_line(), "warning: the disk of n2 is slow; all buckets still serve");
 }
 
@@ -176,6 +176,12 @@ TEST_F(Verdict, TakesAnyJson) {
   for (const auto* text :
        {"null", "[1]", R"({"members": [1, {}], "buckets": [{"name": 3}], "strong": {}, "backup": {}})"})
     EXPECT_TRUE(verdict_of(json::parse(text))["summary"].is_string());
+}
+
+TEST_F(Verdict, OfANodeThatStepsAsideNamesNoBucket) {
+  status["members"][0]["unfit"] = "its disk hangs";
+  status["steps_aside"] = true;
+  EXPECT_EQ(first_line(), "failing: n1 is unfit; this node sends its clients to the others");
 }
 
 } // namespace

@@ -43,36 +43,37 @@ function presentSample(name) {
   return newest?.time_s > historyTime - staleSeconds ? newest : null;
 }
 
-/// -> {name, value, since} of the member that stands out now, or null.
-function outlier(graph, names) {
+/// -> {name, value, since} of each member that stands out now, the highest first. Of three members, two can.
+function outliers(graph, names) {
   const now = names.filter(name => presentSample(name) && (!graph.needsRequests || presentSample(name).requests > 0))
     .map(name => ({name, value: graph.value(presentSample(name))}));
   now.sort((a, b) => b.value - a.value);
   if (!graph.notable || now.length < 2)
-    return null;
+    return [];
   const limit = Math.max(graph.notable, 3 * now[1 + Math.floor((now.length - 1) / 2)].value);
-  if (now[0].value < limit)
-    return null;
-  const samples = samplesBy.get(now[0].name).samples, isHigh = x => x && graph.value(x) >= limit;
-  let first = samples.length - 1;
-  while (isHigh(samples[first - 1]) || isHigh(samples[first - 2]))
-    first--;
-  return {...now[0], since: samples[first].time_s - samples[first].period_ms / 1000};
+  return now.filter(x => x.value >= limit).map(high => {
+    const samples = samplesBy.get(high.name).samples, isHigh = x => x && graph.value(x) >= limit;
+    let first = samples.length - 1;
+    while (isHigh(samples[first - 1]) || isHigh(samples[first - 2]))
+      first--;
+    return {...high, since: samples[first].time_s - samples[first].period_ms / 1000};
+  });
 }
 
 function figureOf(graph, members, from) {
   const width = 300, top = 18, bottom = 100, span = historyTime - from;
   const shown = members.map(m => ({...m, samples: (samplesBy.get(m.name)?.samples || []).filter(x => x.time_s >= from)}));
   const most = shown.reduce((all, m) => m.samples.reduce((x, y) => Math.max(x, graph.value(y)), all), 0);
-  const high = outlier(graph, members.map(x => x.name));
-  const chosen = marked ?? (members.length > colours.length ? high?.name : null);
+  const high = outliers(graph, members.map(x => x.name));
+  const chosen = marked ?? (members.length > colours.length ? high[0]?.name : null);
   const line = m => m.samples.map((x, i) => {
     const point = `${(width * (x.time_s - from) / span).toFixed(1)} ${(bottom - (bottom - top) * graph.value(x) / (most || 1)).toFixed(1)}`;
     return i > 0 && x.time_s - m.samples[i - 1].time_s < staleSeconds ? `L${point}` : `M${point}h0`;
   }).join("");
   shown.sort((a, b) => (a.name === chosen) - (b.name === chosen));
   const at = seconds => moment(new Date(seconds * 1000)), anchors = ["start", "middle", "end"];
-  const note = high ? element("span", {class: "warn"}, `${high.name} stands out with ${graph.text(high.value)}, since ${at(high.since)}`) : "";
+  const words = high.slice(0, 3).map(x => `${x.name} stands out with ${graph.text(x.value)}, since ${at(x.since)}`).join("; ");
+  const note = words ? element("span", {class: "warn"}, words + (high.length > 3 ? `; and ${high.length - 3} more` : "")) : "";
   return element("figure", {id: `graph-${graph.id}`}, element("figcaption", {}, element("b", {}, graph.title), note),
     element("svg", {viewBox: `0 0 ${width} 120`, role: "img", "aria-label": `${graph.title}: at most ${graph.text(most)}`},
       element("path", {class: "axis", d: `M0 ${top}H${width}M0 ${bottom}H${width}`}),

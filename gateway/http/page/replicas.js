@@ -62,10 +62,13 @@ function tellChanges(before, now) {
     else if (old && isAway(old) !== isAway(x))
       tell(isAway(x) ? `${x.node} cannot be asked.` : `${x.node} is back, and holds ${version}${x.behind ? ", which is behind" : ""}.`);
     else if (old && content(old) !== content(x))
-      tell(`${x.node} now holds ${version}${old.behind && !x.behind ? ", and has caught up" : ""}.`);
+      tell(`${x.node} now holds ${version}${old.behind && !x.behind ? ", which is current" : ""}.`);
   }
   for (const x of before.replicas.filter(old => old.hint_for && !now.replicas.some(one => one.node === old.node && one.hint_for)))
-    tell(`${x.node} keeps no hint for ${x.hint_for.join(", ")} any more.`);
+    tell(`${x.node} has no write of this key left to hand to ${x.hint_for.join(", ")}.`);
+  const holdsHints = (told, node) => told.replicas.some(x => x.node === node && x.role === "fallback");
+  for (const x of before.replicas.filter(old => holdsHints(before, old.node) && !holdsHints(now, old.node) && !now.replicas.some(isAway)))
+    tell(`${x.node} keeps no hint of this key any more.`);
 }
 
 /// Reads the watched key as a client does. If an owner is behind, the read asks all owners, so that it finds that one.
