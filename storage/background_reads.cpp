@@ -2,6 +2,8 @@
 
 #include "base/listed_range.hpp"
 
+#include <chrono>
+
 namespace crema::storage {
 
 namespace {
@@ -70,14 +72,26 @@ std::shared_future<void> background_reads::await_block(missed_block block) {
       std::unique_lock taking{mutex_};
       auto blocks = std::exchange(next_blocks_, {});
       taking.unlock();
-      for (const auto& x : blocks)
-        x.request();
-      for (const auto& x : blocks)
-        x.await();
+      await_all(blocks);
     });
   if (next_blocks_.size() < blocks_max)
     next_blocks_.push_back(std::move(block));
   return next_round_;
+}
+
+/// A second long wait shows that the system has not read ahead as it was advised. Other threads then read the rest.
+void background_reads::await_all(const std::vector<missed_block>& blocks) {
+  constexpr std::chrono::milliseconds long_wait{2};
+  for (const auto& x : blocks)
+    x.request();
+  size_t done = 0;
+  for (auto long_waits = 0; done < blocks.size() && long_waits < 2; ++done) {
+    auto began = std::chrono::steady_clock::now();
+    blocks[done].await();
+    long_waits += std::chrono::steady_clock::now() - began > long_wait ? 1 : 0;
+  }
+  if (done < blocks.size())
+    loaders_.run_all(blocks.size() - done, [&](size_t i) { blocks[done + i].await(); });
 }
 
 store::peek_result background_reads::peek(vnode_id vnode, std::string_view key) {

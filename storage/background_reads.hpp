@@ -34,14 +34,15 @@ private:
   /// Notes a miss of the key. @returns true, and forgets the key, if it has missed lately.
   bool misses_again(vnode_id vnode, std::string_view key);
   std::shared_future<void> await_block(missed_block block);
+  void await_all(const std::vector<missed_block>& blocks);
 
   const database_reader& reader_;
   std::array<std::atomic<size_t>, 1024> missed_keys_{}; ///< Hashes. A later key may replace an earlier one.
   std::mutex mutex_;                                    ///< For the next two.
   std::vector<missed_block> next_blocks_;               ///< The waiter's next round.
   std::shared_future<void> next_round_;
-  config::worker_pool waiter_{"crema-await"};
   config::worker_pool loaders_{"crema-load", reads_at_a_time};
+  config::worker_pool waiter_{"crema-await"}; ///< Uses the loaders, so it ends before them.
   config::worker_pool readers_{"crema-read",
                                reads_at_a_time}; ///< For get_many(), whose caller must not wait for preloads.
 };
