@@ -138,12 +138,12 @@ private:
     return config::text_in(x.row, "digest") != config::text_in(other.row, "digest") && !x.clock.covers(other.clock);
   }
 
-  /// A few replicas that are cut off cannot tell whether they are current.
+  /// A few replicas that are cut off cannot tell whether they are current, and neither can any while W owners are
+  /// silent.
   bool can_confirm() const {
-    auto lead = 0;
-    for (const auto& x : members_)
-      lead += !x.is_owner ? 0 : x.has_told() ? 1 : -1;
-    return lead > 0 && (!bucket_.has_primaries() || members_.front().has_told());
+    auto told = count_if(members_, [](const member& x) { return x.is_owner && x.has_told(); });
+    auto silent = count_if(members_, [](const member& x) { return x.is_owner && !x.has_told(); });
+    return told > silent && (bucket_.has_primaries() ? members_.front().has_told() : std::cmp_less(silent, bucket_.w));
   }
 
   json row_of(const member& x) const {

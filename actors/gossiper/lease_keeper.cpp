@@ -106,11 +106,12 @@ bool lease_keeper::on_time() {
     env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
   auto disk = env_->shared->leases.sync_times_of(env_->self);
   if (auto limps = disk.is_limping(); std::exchange(disk_limps_, limps) != limps)
-    limps
-        ? env_->log->warn("the disk takes {} ms for a sync: strong buckets go on without this node where other owners "
-                          "are much quicker",
-                          disk.held / std::chrono::milliseconds{1})
-        : env_->log->info("the disk is quick again");
+    env_->record({.kind = protocol::event_kind::node,
+                  .text = limps ? fmt::format("the disk takes {} ms for a sync: strong buckets go on without this node "
+                                              "where other owners are much quicker",
+                                              disk.held / std::chrono::milliseconds{1})
+                                : "the disk is quick again",
+                  .is_warning = limps});
   if (constexpr std::chrono::seconds recovery_told_for{10}; disk_limps_)
     tells_all_until_ = now + recovery_told_for;
   if (!takes_part()) {

@@ -66,7 +66,7 @@ void tell_result(const backup_summary& summary) {
 }
 
 void tell_newest(const backup_point& x) {
-  std::cout << fmt::format("the newest was begun at {}, and has {}{} keys of the cluster {}\n",
+  std::cout << fmt::format("the newest readable backup was begun at {}, and has {}{} keys of the cluster {}\n",
                            moment_in_words(x.begun_ms), x.has_estimates() ? "about " : "", x.keys(),
                            harmless(x.cluster));
 }

@@ -183,9 +183,7 @@ private:
       add(level::warning, name + " is unfit", text_in(m, "unfit"), age_in(m, "unfit_ms"));
     else if (m.contains("slow_sync_ms"))
       add(level::warning, "the disk of " + name + " is slow",
-          fmt::format("a sync took {} ms, and it has not been quick for long enough since",
-                      number_in(m, "slow_sync_ms")),
-          age_in(m, "slow_disk_ms"));
+          fmt::format("its syncs have taken up to {} ms", number_in(m, "slow_sync_ms")), age_in(m, "slow_disk_ms"));
     if (is_relayed(m) && (text_in(m, "state") == "up" || !(m.contains("slow") || m.contains("avoids_this_node"))))
       add(level::warning, "the link to " + name + " is broken", why, age_in(m, "down_ms"));
     if (field_in(m, "drained") == true)

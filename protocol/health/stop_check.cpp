@@ -71,6 +71,12 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
     return "the links are too slow for peers.failover_ms";
   if (ring.job || ring.joint() || !ring.former.empty())
     return "a change of the cluster is under way (`crema ctl jobs`)";
+  return {};
+}
+
+/// @pre all members that are counted on have an epoch.
+std::string ring_obstacle_to_stop(const ring& ring, const node_facts& facts,
+                                  const std::map<node_id, uint64_t>& epochs) {
   for (const auto& m : ring.members)
     if (m.id != facts.self && is_counted_on(ring, m) && epochs.at(m.id) != ring.epoch)
       return m.name + " and this node do not have the same ring yet";
@@ -132,6 +138,8 @@ stop_check check_stop(const ring& ring, const node_facts& facts, const node_cond
     found.cluster = member_obstacle_to_stop(ring, facts, epochs);
   if (found.cluster.empty())
     found.cluster = replica_obstacle_to_stop(ring, facts, backlog);
+  if (found.cluster.empty()) // It lasts only a moment, and must not hide the reasons above.
+    found.cluster = ring_obstacle_to_stop(ring, facts, epochs);
   if (found.cluster.empty())
     found.cluster = space_obstacle_to_stop(ring, facts, condition, disks);
   found.warning = warning_of_stop(ring);

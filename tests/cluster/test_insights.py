@@ -96,6 +96,13 @@ class Replicas(FeedCase):
         owner.start()
         wait_until(lambda: [x.get("holds") for x in replicas(fallback, "k")["replicas"]] == ["string"] * 3, SOON, "the hint is gone")
 
+    def test_no_replica_is_current_while_a_silent_one_can_have_acknowledged_a_write(self):
+        cluster = self.cluster(buckets=[{"name": "feed", "db": 0, "r": 1, "w": 1}], partitions=8)
+        self.write(cluster["n1"], 0, [("KV.PUT", "k", "old", "W", 3)])
+        cluster["n3"].kill()
+        cluster.wait_down("n3", SOON)
+        self.assertEqual([x.get("behind") for x in replicas(cluster["n1"], "k")["replicas"]], [None] * 3)
+
     def test_a_replica_that_lacks_a_write_is_behind_and_is_not_repaired_by_looking(self):
         """The returning node first has to fetch the large values, at a low rate."""
         cluster = self.cluster(buckets=buckets("plain", "carts", "boards"), partitions=16, sync={"mb_per_s_max": 1})
