@@ -1,6 +1,7 @@
 // SORT and SORT_RO.
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/sorted_set.hpp"
+#include "commands/key_uses.hpp"
 #include "commands/table.hpp"
 
 #include <cmath>
