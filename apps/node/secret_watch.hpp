@@ -5,7 +5,7 @@
 #include "apps/node/shared_value.hpp"
 #include "config/peer_secret.hpp"
 
-#include <memory>
+#include <filesystem>
 #include <string>
 #include <utility>
 
@@ -16,6 +16,8 @@ class secret_watch {
 public:
   /// @param running null if links do not depend on the secret. @param file empty if the secret comes from no file.
   secret_watch(const config::peer_secret* running, std::string file) : file_(std::move(file)) {
+    if (std::error_code unknown; !std::filesystem::is_regular_file(file_, unknown)) // A pipe can be read only once.
+      file_.clear();
     if (running != nullptr)
       state_.set({running->fingerprints(), running->fingerprints()});
   }
@@ -34,7 +36,7 @@ public:
   }
 
 private:
-  const std::string file_;
+  std::string file_;
   shared_value<config::secret_state> state_;
 };
 

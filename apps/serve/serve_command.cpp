@@ -270,8 +270,7 @@ result<serve_options> read_options(given_options given) {
   if (std::max(x.port, x.advertise ? x.advertise->port : x.port) + x.nodes - 1 > UINT16_MAX)
     return given.wrong("nodes", "the last node would need a port above 65535: choose a lower --port");
   CREMA_TRY(x.secret, read_secret(given));
-  if (std::error_code ignored; std::filesystem::is_regular_file(given.text("secret-file"), ignored)) // Not a pipe.
-    x.secret_file = given.text("secret-file");
+  x.secret_file = given.text("secret-file");
   x.overruled_dirs = given.dirs_of_file;
   if (const char* dir = std::getenv("CREMA_DIR"); dir != nullptr && *dir != '\0')
     x.overruled_dirs.emplace_back(dir);

@@ -38,9 +38,9 @@ struct serve_options {
   uint16_t founders = 0;                   ///< Not 0: --nodes with --join. Every address of a name is a node then.
   std::vector<std::string> overruled_dirs; ///< The directories in redis.conf and CREMA_DIR. `dir` may be another.
   std::string dir;
-  std::string password;    ///< Empty: not given. The same holds for the next four.
+  std::string password;    ///< Empty: not given. The same holds for the next five.
   std::string secret;      ///< The text of a secret file.
-  std::string secret_file; ///< Where that text was read; may be empty.
+  std::string secret_file; ///< Where that text was read.
   std::string name;
   std::string zone;
   std::string config_file;

@@ -106,7 +106,7 @@ class StrongTransactions(ClusterCase):
         self.one.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "resetchannels", "&allowed")
         with self.nodes["n1"].client() as listener:
             listener.call("PSUBSCRIBE", "*")
-            script = "redis.call('publish', 'denied', 1) return redis.call('publish', 'allowed', 2)"
+            script = "assert(redis.pcall('publish', 'denied', 1).err) return redis.call('publish', 'allowed', 2)"
             self.assertEqual(self.one.pipeline([("AUTH", "app", "secret"), ("EVAL", script, 1, "k"), ("RESET",)]), ["OK", 1, "RESET"])
             self.assertEqual(listener.read_reply(), [b"pmessage", b"*", b"allowed", b"2"])
 
