@@ -124,12 +124,12 @@ TEST_F(StopCheck, TheStateOfOthersDoesNotFailThisNodesPart) {
   EXPECT_EQ(now(), reasons{});
   disks.levels[c] = disk_level::exhausted;
   EXPECT_EQ(now(), reasons("", "c takes no writes, because its disk is full"));
+  epochs[c] = 3;
+  EXPECT_EQ(now(), reasons("", "c and this node do not have the same ring yet"));
   backlog.on_up(c, planner.ask());
   EXPECT_EQ(now(), reasons("", "the members have not compared their writes yet"));
   cluster.roles[strong_vnode].in_sync = {a, b};
   EXPECT_EQ(now(), reasons("", "c is not in sync in bucket app"));
-  epochs[c] = 3;
-  EXPECT_EQ(now(), reasons("", "c and this node do not have the same ring yet"));
   cluster.job.emplace();
   EXPECT_EQ(now(), reasons("", "a change of the cluster is under way (`crema ctl jobs`)"));
   facts.drained = {c};
