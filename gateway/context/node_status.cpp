@@ -16,14 +16,18 @@ namespace crema::gateway {
 
 namespace {
 
+/// Removes a list that only the members' comparison needs from the status. @returns that list.
+std::vector<std::string> take_texts(nlohmann::json& member, const char* field) {
+  auto texts = config::texts_in(member, field);
+  member.erase(field);
+  return texts;
+}
+
 /// Takes the lists of tls::peer_trust out of the members. @returns the first refusal in words, or nothing.
 std::string take_tls_conflict(nlohmann::json& members) {
   std::map<std::string, tls::peer_trust> all;
-  for (auto& m : members) {
-    all[config::text_in(m, "name")] = {config::texts_in(m, "tls_chain"), config::texts_in(m, "tls_trusted")};
-    m.erase("tls_chain");
-    m.erase("tls_trusted");
-  }
+  for (auto& m : members)
+    all[config::text_in(m, "name")] = {take_texts(m, "tls_chain"), take_texts(m, "tls_trusted")};
   for (const auto& [name, x] : all)
     for (const auto& [other_name, other] : all)
       if (x.refuses(other))
@@ -35,11 +39,8 @@ std::string take_tls_conflict(nlohmann::json& members) {
 /// The same for the lists of config::secret_state.
 std::string take_secret_conflict(nlohmann::json& members) {
   std::map<std::string, config::secret_state> all;
-  for (auto& m : members) {
-    all[config::text_in(m, "name")] = {config::texts_in(m, "secrets_running"), config::texts_in(m, "secrets_next")};
-    m.erase("secrets_running");
-    m.erase("secrets_next");
-  }
+  for (auto& m : members)
+    all[config::text_in(m, "name")] = {take_texts(m, "secrets_running"), take_texts(m, "secrets_next")};
   for (const auto& [name, x] : all)
     for (const auto& [other_name, other] : all)
       if (name != other_name && x.next != x.running && !x.would_link_with(other))
