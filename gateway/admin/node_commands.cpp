@@ -1,7 +1,7 @@
 // The KV commands about the node and the cluster. Most of them reply with JSON.
 #include "config/topology_changes.hpp"
 #include "gateway/context/event_log.hpp"
-#include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/peer_step.hpp"
 
 #include <algorithm>
 
@@ -23,6 +23,11 @@ result<void> run_kv_ready(call& c) {
 }
 
 void run_kv_status(call& c) { ask_for_json(c, status_request{}); }
+
+/// What a tool has reported must outlast this node.
+void confirm_when_shared(call& c) {
+  ask_peers(c, {}, [](writer& out, const client_findings&) { out.ok(); });
+}
 
 /// outcome [seconds after which a backup is late] [EXCEPT text]
 result<void> record_backup(call& c) {
@@ -49,7 +54,7 @@ result<void> record_backup(call& c) {
       return fail("ERR only a COMPLETE backup takes EXCEPT and a text");
     }
   c.env.opts().events->record_backup(std::move(x), c.client.info.user, c.client.info.address);
-  c.reply.ok();
+  confirm_when_shared(c);
   return {};
 }
 
@@ -67,7 +72,7 @@ result<void> run_kv_events(call& c) {
   events.record({protocol::event_kind::restore,
                  "note: " + std::string{c.args[2].substr(0, protocol::event_list::text_bytes_max)}, c.client.info.user,
                  c.client.info.address});
-  c.reply.ok();
+  confirm_when_shared(c);
   return {};
 }
 

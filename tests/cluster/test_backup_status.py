@@ -75,6 +75,14 @@ class LastBackup(BackupCase):
         self.assertEqual(n2.ask("KV.EVENTS", "BACKUP", "complete"), "OK")
         self.assertEqual(metrics(n2)["excepted"], 0)
 
+    def test_an_outcome_outlasts_the_node_that_got_it(self):
+        n1, n2, n3 = self.cluster()
+        wait_until(lambda: n1.ask("KV.EVENTS", "NOTE", "hello") and all(b"hello" in x.ask("KV.EVENTS") for x in (n2, n3)), SOON,
+                   "the gateways know each other")
+        self.assertEqual(n1.ask("KV.EVENTS", "BACKUP", "failed"), "OK")
+        n1.kill()
+        self.assertEqual([x.status()["backup"]["outcome"] for x in (n2, n3)], ["failed", "failed"])
+
     def test_a_run_that_leaves_out_buckets_clears_no_warning(self):
         cluster = self.cluster(1)
         self.crema(cluster, "backup", "backups", "--late-after", "1s")

@@ -42,6 +42,18 @@ void peer_exchange::send_item(node_id to, const peer_item& x) {
   streams_.send(to, content);
 }
 
+void peer_exchange::send_to_all(uint64_t id, std::string lines) {
+  if (lines.empty())
+    return;
+  const peer_item x = findings_item{id, {0, std::move(lines)}};
+  for (auto node : streams_.receivers())
+    send_item(node, x);
+}
+
+void peer_exchange::send_unshared_events() {
+  send_to_all(findings_item::events_id, env_.opts().events->take_unshared());
+}
+
 // -- Subscribers ------------------------------------------------------------------------------------------------------
 
 void peer_exchange::count_subscriber(subscription kind, const std::string& name, bool on) {
@@ -229,6 +241,7 @@ bool peer_exchange::has_peers_for(const peer_request& x) const {
 void peer_exchange::ask(const peer_request& x, std::function<void(client_findings)> answer) {
   std::lock_guard lock{mutex_};
   send_unshared();
+  send_unshared_events();
   auto id = ++last_query_;
   protocol::note_streams::ticket wait{&findings_[id], [this, id, answer = std::move(answer)](client_findings* found) {
                                         answer(std::move(*found));
@@ -343,11 +356,8 @@ void peer_exchange::on_tick() {
   share_cursors();
   auto vitals = env_.vitals.on_tick(env_);
   std::lock_guard lock{mutex_};
-  for (const auto& x : {findings_item{findings_item::events_id, {0, env_.opts().events->take_unshared()}},
-                        findings_item{findings_item::vitals_id, {0, std::move(vitals)}}})
-    if (!x.found.lines.empty())
-      for (auto node : streams_.receivers())
-        send_item(node, x);
+  send_unshared_events();
+  send_to_all(findings_item::vitals_id, std::move(vitals));
   streams_.on_tick(now());
   for (auto x = counts_.begin(); x != counts_.end();)
     x = now() >= x->second.until ? counts_.erase(x) : std::next(x);

@@ -83,7 +83,9 @@ private:
   void distrust(std::optional<node_id> lost) override;
 
   void send_item(node_id to, const peer_item& x);
+  void send_to_all(uint64_t id, std::string lines);
   void send_unshared();
+  void send_unshared_events();
   std::vector<busy_script> own_busy_scripts() const;
   findings_item busy_scripts_item() const;
   bool is_asked(node_id node, const peer_request& x) const;
