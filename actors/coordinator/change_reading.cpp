@@ -68,7 +68,7 @@ private:
     std::vector<node_id> holders, asked;
     if (!bucket_.has_primaries()) {
       const auto& owners = owners_[index] = nodes.owners_of(partition_of(index), bucket_);
-      survey.write_quorum = std::min<size_t>({bucket_.w, bucket_.beside().w, owners.size()});
+      survey.write_quorum = bucket_.least_write_quorum(owners.size());
       for (const auto& m : ring.members)
         if (bucket_.sloppy || ring.job || m.is_vacated() || contains(owners, m.id))
           holders.push_back(m.id);

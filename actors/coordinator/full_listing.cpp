@@ -22,8 +22,7 @@ class full_listing final : public std::enable_shared_from_this<full_listing> {
 public:
   full_listing(listing_port& port, const protocol::bucket& bucket, list_query query)
       : port_(port), query_(std::move(query)), sloppy_(bucket.sloppy), is_convergent_(bucket.is_convergent()),
-        owners_(port.nodes().owners_of(query_.what.partition, bucket)),
-        w_(std::min<size_t>({bucket.w, bucket.beside().w, owners_.size()})) {
+        owners_(port.nodes().owners_of(query_.what.partition, bucket)), w_(bucket.least_write_quorum(owners_.size())) {
     const auto& ring = port.nodes().ring();
     for (const auto& m : ring.members)
       if (protocol::may_hold_last_copy(ring, m.id, bucket, owners_.size()))

@@ -143,7 +143,11 @@ private:
   bool can_confirm() const {
     auto told = count_if(members_, [](const member& x) { return x.is_owner && x.has_told(); });
     auto silent = count_if(members_, [](const member& x) { return x.is_owner && !x.has_told(); });
-    return told > silent && (bucket_.has_primaries() ? members_.front().has_told() : std::cmp_less(silent, bucket_.w));
+    if (told <= silent)
+      return false;
+    return bucket_.has_primaries()
+               ? members_.front().has_told()
+               : std::cmp_less(silent, bucket_.least_write_quorum(static_cast<size_t>(told + silent)));
   }
 
   json row_of(const member& x) const {

@@ -145,6 +145,8 @@ struct bucket {
   quorums present() const { return {n, r, w, zones}; }
   /// Those of the ring's other table: `next` or `former`.
   quorums beside() const { return other.value_or(present()); }
+  /// The fewest of `owners` that have a confirmed write. During a change, it may have been made under either W.
+  size_t least_write_quorum(size_t owners) const { return std::min<size_t>({w, beside().w, owners}); }
   void set(const quorums& x) {
     n = x.n;
     r = x.r;
