@@ -25,6 +25,18 @@ std::shared_future<void> run_on(config::worker_pool& threads, std::function<void
 
 } // namespace
 
+void await_all(size_t count, const std::function<void(size_t)>& await, config::worker_pool& helpers) {
+  constexpr std::chrono::milliseconds long_wait{2}; // Handing a read to another thread costs far less.
+  size_t done = 0;
+  for (auto long_waits = 0; done < count && long_waits < 2; ++done) {
+    auto began = std::chrono::steady_clock::now();
+    await(done);
+    long_waits += std::chrono::steady_clock::now() - began > long_wait ? 1 : 0;
+  }
+  if (done < count)
+    helpers.run_all(count - done, [&](size_t i) { await(done + i); });
+}
+
 /// The blocks enter RocksDB's cache, because not every file system can read its own cache without waiting.
 std::shared_future<void> background_reads::preload(vnode_id vnode, const std::string& key, size_t count) {
   return run_on(loaders_, [this, vnode, key, count]() mutable {
@@ -72,26 +84,13 @@ std::shared_future<void> background_reads::await_block(missed_block block) {
       std::unique_lock taking{mutex_};
       auto blocks = std::exchange(next_blocks_, {});
       taking.unlock();
-      await_all(blocks);
+      for (const auto& x : blocks)
+        x.request();
+      await_all(blocks.size(), [&](size_t i) { blocks[i].await(); }, loaders_);
     });
   if (next_blocks_.size() < blocks_max)
     next_blocks_.push_back(std::move(block));
   return next_round_;
-}
-
-/// A second long wait shows that the system has not read ahead as it was advised. Other threads then read the rest.
-void background_reads::await_all(const std::vector<missed_block>& blocks) {
-  constexpr std::chrono::milliseconds long_wait{2};
-  for (const auto& x : blocks)
-    x.request();
-  size_t done = 0;
-  for (auto long_waits = 0; done < blocks.size() && long_waits < 2; ++done) {
-    auto began = std::chrono::steady_clock::now();
-    blocks[done].await();
-    long_waits += std::chrono::steady_clock::now() - began > long_wait ? 1 : 0;
-  }
-  if (done < blocks.size())
-    loaders_.run_all(blocks.size() - done, [&](size_t i) { blocks[done + i].await(); });
 }
 
 store::peek_result background_reads::peek(vnode_id vnode, std::string_view key) {

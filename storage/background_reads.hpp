@@ -14,6 +14,10 @@
 
 namespace crema::storage {
 
+/// Waits in turn for `count` reads that the system was advised to begin. A second long wait shows that it has ignored
+/// the advice, and the helpers then wait for the rest at the same time.
+void await_all(size_t count, const std::function<void(size_t)>& await, config::worker_pool& helpers);
+
 /// Thread-safe. The functions are those of `store`.
 class background_reads {
 public:
@@ -34,7 +38,6 @@ private:
   /// Notes a miss of the key. @returns true, and forgets the key, if it has missed lately.
   bool misses_again(vnode_id vnode, std::string_view key);
   std::shared_future<void> await_block(missed_block block);
-  void await_all(const std::vector<missed_block>& blocks);
 
   const database_reader& reader_;
   std::array<std::atomic<size_t>, 1024> missed_keys_{}; ///< Hashes. A later key may replace an earlier one.

@@ -7,7 +7,9 @@
 #include "tests/storage/store_contents.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
+#include <condition_variable>
 #include <random>
+#include <thread>
 
 namespace crema::storage::testing::background_reads_test {
 namespace {
@@ -69,6 +71,24 @@ protected:
   std::optional<database_reader> reader;
   std::optional<background_reads> reads;
 };
+
+TEST(AdvisedReads, OverlapIfTheSystemIgnoresTheAdvice) {
+  constexpr size_t in_turn = 2, together = 8;
+  config::worker_pool helpers{"helper", together};
+  std::mutex mutex;
+  std::condition_variable began;
+  size_t waiting = 0, overlapped = 0;
+  auto slow_read = [&](size_t i) {
+    if (i < in_turn)
+      return std::this_thread::sleep_for(std::chrono::milliseconds{10});
+    std::unique_lock lock{mutex};
+    ++waiting;
+    began.notify_all();
+    overlapped += began.wait_for(lock, std::chrono::seconds{10}, [&] { return waiting == together; }) ? 1 : 0;
+  };
+  await_all(in_turn + together, slow_read, helpers);
+  EXPECT_EQ(overlapped, together);
+}
 
 TEST_F(ColdKeys, AreFoundInTwoLookups) {
   auto cached = block_cache_bytes();
