@@ -118,7 +118,7 @@ public:
       return;
     if (!collections_.serve_blocked() || !transactions_.contend())
       return;
-    clients_.write_once_more("s"); // Although some nodes may have seen times that are far ahead.
+    clients_.write_once_more("s", settling_.until_times_have_passed() > sim_time{});
     if (!world_.await_answers() || !advance(settling_.until_times_have_passed()) || !settling_.converged() ||
         !settling_.verdict_on_memory())
       return;

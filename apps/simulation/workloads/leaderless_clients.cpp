@@ -132,12 +132,16 @@ void leaderless_clients::read_everything() {
   }
 }
 
-void leaderless_clients::write_through(const std::vector<size_t>& nodes, const std::string& prefix) {
+void leaderless_clients::write_through(const std::vector<size_t>& nodes, const std::string& prefix,
+                                       bool times_are_ahead) {
+  // Release 0.1.0 refuses times that are far ahead. If it was down while the others reached them, the owners are of two
+  // kinds, and only the larger half of them can store the same write.
+  constexpr uint16_t last_of_first_release = 13;
+  auto owners_may_differ =
+      times_are_ahead && any_of(nodes, [this](size_t n) { return w.message_version(n) <= last_of_first_release; });
   auto& c = clients.front();
   for (const auto& b : w.newest_ring().buckets) {
     for (auto node : b.has_primaries() ? std::vector<size_t>{} : nodes) {
-      // Clocks far ahead may have left registers that nothing can go beyond before its time
-      // (docs/internals/eventual.md).
       auto r = request(c, kind::put, {b.id, name(prefix, node)});
       r.value = fresh_value(c);
       r.write = r.write_owners = {};
@@ -145,7 +149,7 @@ void leaderless_clients::write_through(const std::vector<size_t>& nodes, const s
       if (r.read_first)
         r.read = r.read_owners = {};
       c.connection.use(node);
-      send(c, std::move(r), [](const client_reply*) {}, true);
+      send(c, std::move(r), [](const client_reply*) {}, !owners_may_differ || b.w <= (b.n + 1) / 2);
     }
   }
 }

@@ -58,7 +58,7 @@ struct leaderless_clients {
 
   // As in the class workload.
   void read_everything();
-  void write_through(const std::vector<size_t>& nodes, const std::string& prefix);
+  void write_through(const std::vector<size_t>& nodes, const std::string& prefix, bool times_are_ahead = false);
   void use_dropped();
 
   world& w;

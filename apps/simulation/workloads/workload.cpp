@@ -379,8 +379,8 @@ void workload::stop() { impl_->stopped = true; }
 
 void workload::read_everything() { impl_->read_everything(); }
 
-void workload::write_once_more(const std::string& prefix) {
-  write_through(impl_->w.nodes_where([this](size_t n) { return impl_->w.member(n); }), prefix);
+void workload::write_once_more(const std::string& prefix, bool times_are_ahead) {
+  impl_->write_through(impl_->w.nodes_where([this](size_t n) { return impl_->w.member(n); }), prefix, times_are_ahead);
 }
 
 void workload::write_through(const std::vector<size_t>& nodes, const std::string& prefix) {

@@ -29,7 +29,8 @@ public:
   /// be called when the cluster is whole again; these reads must succeed.
   void read_everything();
   /// Writes to some keys (their names begin with `prefix`) of every bucket, through every node; these must succeed.
-  void write_once_more(const std::string& prefix);
+  /// @param times_are_ahead some timestamps lie in the future.
+  void write_once_more(const std::string& prefix, bool times_are_ahead = false);
   /// The same through these nodes alone.
   void write_through(const std::vector<size_t>& nodes, const std::string& prefix);
   /// Reads from each bucket that was dropped and writes to it, through every node.
