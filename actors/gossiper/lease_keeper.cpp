@@ -27,7 +27,7 @@ std::set<node_id> lease_keeper::peers_to_ask() const {
   for (const auto& [node, x] : callers_)
     if (x.epoch > ring_->epoch) // Its ring may make it a partner, which needs signs of life until this node has it too.
       peers.insert(node);
-  if (env_->own_time() < tells_all_until_) // The status of every member names a limping disk, until it has recovered.
+  if (tells_all_)
     for (const auto& m : ring_->members)
       peers.insert(m.id);
   peers.erase(env_->self);
@@ -112,8 +112,7 @@ bool lease_keeper::on_time() {
                                               disk.held / std::chrono::milliseconds{1})
                                 : "the disk is quick again",
                   .is_warning = limps});
-  if (constexpr std::chrono::seconds recovery_told_for{10}; disk_limps_)
-    tells_all_until_ = now + recovery_told_for;
+  tells_all_ = tells_all_ || disk_limps_;
   if (!takes_part()) {
     listened_to_.clear();
     return runs_;
@@ -130,8 +129,10 @@ bool lease_keeper::on_time() {
     x.cast_fencing_votes(partners_.primaries, now);
     return x.lease_request_is_due(now);
   });
-  if (due)
+  if (due) {
     request_leases(peers_to_ask());
+    tells_all_ = disk_limps_;
+  }
   for (auto node : partners_.primaries)
     take_over(node, now);
   return true;

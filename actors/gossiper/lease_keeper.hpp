@@ -45,7 +45,7 @@ private:
   port out_;
   protocol::ring_ptr ring_;
   bool runs_ = false, disk_hangs_ = false, disk_limps_ = false, steps_aside_ = false;
-  lease_instant tells_all_until_{};
+  bool tells_all_ = false; // Every member hears of a limping disk, and of its recovery, for its status.
   protocol::lease_partners partners_;
   std::set<node_id> listened_to_; // The partners whose silence is being counted.
   std::set<node_id> older_peers_; // Their releases vote against every member that sends no requests.

@@ -136,9 +136,10 @@ namespace {
 /// Warns of absent or damaged members for which the change would wait, because they have to send or receive data.
 void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan) {
   protocol::hindered_members hindered;
+  auto relayed = st.env->shared->condition.get().relayed; // A connection can stay open long after its link broke.
   for (const auto& m : plan.after.members)
     if (auto waits = st.ring().find(m.id) == nullptr && st.candidates.by_name.contains(m.name);
-        m.id != st.env->self && !st.peers.contains(m.id) && !waits)
+        m.id != st.env->self && (!st.peers.contains(m.id) || relayed.contains(m.id)) && !waits)
       hindered.absent.insert(m.id);
   hindered.damaged = st.env->shared->condition.damaged_members();
   auto stalling = protocol::members_stalling_jobs(plan.after, {}, hindered);
@@ -148,7 +149,6 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
                               " has lost keys to damage: a partition that lacks them does not move until they are "
                               "repaired or salvaged (see incidents in `crema ctl status`)");
   stalling.merge(protocol::absent_former_owners(plan.after, hindered.absent));
-  auto relayed = st.env->shared->condition.get().relayed;
   for (const auto& m : plan.after.members)
     if (const auto* before = st.ring().find(m.id);
         m.state == protocol::member_state::gone && before != nullptr && before->state != m.state &&

@@ -66,11 +66,19 @@ class BrokenLink(ClusterCase):
     def test_the_same_with_two_lanes(self):
         self.check_relaying(lanes=2)
 
+    def test_a_plan_knows_that_the_far_end_runs(self):
+        network = Network(self, 4)
+        near = self.cluster(4, network=network, partitions=8)["n1"]
+        network.drop(0, [3])
+        wait_until(lambda: "requests go through" in near.ctl("status").stdout, SETTLES, "there is a route")
+        self.assertIn("n4 is running, but is given up", near.ctl("plan", "remove", "n4").stdout)
+        self.assertIn("the link between n1 and n4 is broken", near.ctl("plan", "leave", "n4").stdout)
+
 
 @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
 class SlowOwner(ClusterCase):
-    def start(self, *more_buckets):
-        cluster = self.cluster(start=False, buckets=[APP, *more_buckets])
+    def start(self, *more_buckets, **options):
+        cluster = self.cluster(start=False, buckets=[APP, *more_buckets], **options)
         library = cluster.directory / "hold_sync.so"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
         for node in cluster:
@@ -123,6 +131,21 @@ class SlowOwner(ClusterCase):
         for name in ("n1", "n3"):
             (cluster.directory / f"slow-{name}").unlink()
         self.write_until(cluster["n2"], lambda: not named(), "the findings end")
+
+    def test_a_member_that_shares_no_partition_names_a_slow_disk_until_it_recovers(self):
+        cluster = self.start(size=4)
+        primary = primary_of(cluster, cluster["n1"])
+        owners = {row["node"].decode() for row in explained(primary.ask("KV.EXPLAIN", "GET", "k")[1])[1]}
+        owners |= {row["node"].decode() for row in explained(primary.ask("KV.EXPLAIN", "SET", "k", 0)[1])[1]}
+        (outsider,) = [x for x in cluster if x.name not in owners]
+        slow = next(x for x in cluster if x not in (primary, outsider))
+
+        def is_named():
+            return any(f"the disk of {slow.name} is slow" in x["text"] for x in outsider.status()["verdict"]["findings"])
+        (cluster.directory / f"slow-{slow.name}").touch()
+        self.write_until(primary, is_named, "the slow disk is named")
+        (cluster.directory / f"slow-{slow.name}").unlink()
+        self.write_until(primary, lambda: not is_named(), "the finding ends")
 
     def test_a_change_of_members_does_not_take_a_slow_disk_back(self):
         cluster = self.start({"name": "shop", "db": 1, "mode": "strong"})
