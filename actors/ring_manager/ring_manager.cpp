@@ -296,6 +296,10 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto& s = self->state;
         if (std::exchange(s.discovery.times_wanted, 0) > 1)
           ask_for_ring(s);
+        if (auto waiting = s.backlog.take_next()) {
+          s.agreed->on_message(waiting->first, waiting->second, s.now(), s);
+          settle(self);
+        }
         s.discovery.gossip.on_tick();
         s.agreed->on_tick(s.now(), s);
         s.sizes->advance();
@@ -343,6 +347,9 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         if (m->what <= agreement_message::kind::propose && m->number == s.agreed->number() + 1 &&
             s.env->shared->leases.pace_of(x.from).peer < protocol::peer_pace::slow)
           s.roles.proposers->on_attempt(x.from, m->what == agreement_message::kind::propose, s.now());
+        if (protocol::agreement_backlog::takes(*m) &&
+            s.env->shared->leases.sync_times_of(s.env->self).recent >= protocol::sync_times::limping_from)
+          return s.backlog.add(x.from, std::move(*m));
         s.agreed->on_message(x.from, *m, s.now(), s);
         settle(self);
       },

@@ -10,6 +10,7 @@
 #include "actors/ring_manager/size_survey.hpp"
 #include "actors/ring_manager/user_order_queue.hpp"
 #include "actors/stateful.hpp"
+#include "protocol/agreement/agreement_backlog.hpp"
 #include "protocol/agreement/patched_record.hpp"
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/ring_gossip.hpp"
@@ -117,8 +118,9 @@ struct ring_manager_state : protocol::agreement_outbox {
   protocol::record_patcher patcher;
   ring_values values;
   std::unique_ptr<protocol::agreement> agreed;
-  protocol::ring_ptr newest; ///< Already on disk.
-  bool news = false;         ///< `newest` has not been sent to the replicas yet.
+  protocol::agreement_backlog backlog; ///< While the disk is slow. Each tick takes one message.
+  protocol::ring_ptr newest;           ///< Already on disk.
+  bool news = false;                   ///< `newest` has not been sent to the replicas yet.
   ring_publisher publisher;
 
   // The members.

@@ -82,7 +82,8 @@ class SlowOwner(ClusterCase):
         library = cluster.directory / "hold_sync.so"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
         for node in cluster:
-            node.environment = {"LD_PRELOAD": str(library), "SLOW_FILE": str(cluster.directory / f"slow-{node.name}")}
+            node.environment = {"LD_PRELOAD": str(library), "SLOW_FILE": str(cluster.directory / f"slow-{node.name}"),
+                                "HOLD_FILE": str(cluster.directory / f"hold-{node.name}")}
         self.assertEqual(cluster.start()["n1"].ask("SET", "k", 0), "OK")
         self.count = 0
         return cluster
@@ -146,6 +147,24 @@ class SlowOwner(ClusterCase):
         self.write_until(primary, is_named, "the slow disk is named")
         (cluster.directory / f"slow-{slow.name}").unlink()
         self.write_until(primary, lambda: not is_named(), "the finding ends")
+
+    def test_a_slow_disk_skips_the_rings_that_are_outdated(self):
+        cluster = self.start()
+        node = primary_of(cluster, cluster["n1"])
+        slow = next(x for x in cluster if x is not node)
+        (cluster.directory / f"slow-{slow.name}").touch()
+        self.write_until(node, lambda: slow.name in lagging(node), "the slow node is left out")
+        first = node.status()["epoch"] + 1
+        hold = cluster.directory / f"hold-{slow.name}"
+        hold.touch()
+        for i in range(10):
+            wait_until(lambda i=i: node.ctl("plan", "create-bucket", f"b{i}").returncode == node.ctl("commit").returncode == 0, SETTLES,
+                       "a bucket is created")
+        hold.unlink()
+        last = node.status()["epoch"]
+        wait_until(lambda: slow.status()["epoch"] >= last, SETTLES, "the slow node has the last ring")
+        stored = [epoch for epoch in range(first, last) if f"{slow.name}: epoch {epoch}:" in slow.log_text()]
+        self.assertLess(len(stored), 5, stored)
 
     def test_a_change_of_members_does_not_take_a_slow_disk_back(self):
         cluster = self.start({"name": "shop", "db": 1, "mode": "strong"})
