@@ -41,6 +41,9 @@ public:
       else if (counts_for_quorums(m.id))
         unread_[m.id] = !nodes[m.id].usable ? "down" : nodes[m.id].overloaded() ? "overloaded" : "not linked";
     }
+    for (auto node : up) // A node that cannot store the ring still lists its keys, but reads would wait for the ring.
+      if (is_owner(node) && nodes[node].epoch < nodes.ring().epoch && (nodes[node].is_late || node == nodes.self()))
+        unread_[node] = "without the newest ring";
     for (auto node : up)
       if (nodes[node].is_late && node != nodes.self() && counts_for_quorums(node) && unread_.size() + 1 < w_)
         unread_[node] = "slow";

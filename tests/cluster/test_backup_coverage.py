@@ -2,14 +2,16 @@
 
 import json
 import os
+import pathlib
 import pty
 import shutil
 import signal
 import socket
 import subprocess
+import unittest
 
 from disks import Disk, own_mounts
-from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
+from harness import ADDRESS_SANITIZED, BINARY, SLOWNESS, ClusterCase, long, wait_until
 from network import Network
 from test_dump import MARK
 
@@ -72,6 +74,26 @@ class CoverageCase(ClusterCase):
 
 
 class StaleNodes(CoverageCase):
+    @unittest.skipIf(ADDRESS_SANITIZED, "AddressSanitizer wants to be loaded first")
+    def test_a_node_whose_disk_hangs(self):
+        buckets = [{"name": "feed", "db": 0, "mode": "causal"}, {"name": "synced", "db": 1, "durability": "fsync"},
+                   {"name": "app", "db": 2, "mode": "strong"}]
+        cluster = self.cluster(buckets=buckets, partitions=8, start=False)
+        n1, _, n3 = cluster
+        library, hold = cluster.directory / "hold_sync.so", cluster.directory / "hold"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        n3.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold)}
+        cluster.start().wait_complete()
+        for db in range(3):
+            self.put(n1, db, named("before"))
+        hold.touch()
+        for db in range(3):
+            self.put(n1, db, named("after"))
+        wait_until(lambda: "n3 is unfit" in n1.ctl("status").stdout, SETTLES, "the disk is found to hang")
+        self.assertEqual(self.backup([n1])["keys"], 240)
+        self.assertIn("complete except for the last writes of n3", self.tool([n1], "backup", "saved", "--list").stdout)
+        self.assertEqual(self.dumped([n3, n1])[0], {x["name"]: named("before") | named("after") for x in buckets})
+
     def test_a_node_that_is_cut_off_and_returns(self):
         network = Network(self, 3)
         cluster = self.cluster(network=network, buckets=LEADERLESS, partitions=8)
