@@ -19,7 +19,8 @@ void coverage_report::add(const std::string& bucket, const coverage& x) {
   if (!x.lacking.empty())
     note(warnings_, "the last writes of " + names(x.unread) + ", which could not be read, may be missing");
   else if (!x.unread.empty() && x.gap.empty())
-    note(notes_, names(x.unread) + " could not be read, which matters only for writes that asked for a smaller W");
+    note(notes_, "not every copy on " + names(x.unread) +
+                     " could be read, which matters only for writes that asked for a smaller W");
 }
 
 std::vector<std::string> coverage_report::in_words(const findings& all) {

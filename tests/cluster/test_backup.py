@@ -196,6 +196,7 @@ class Refused(BackupCase):
         directory = cluster.directory / "backups"
         self.crema(cluster, "backup", directory)
         cluster["n1"].ask("SET", "key:1", "new")
+        cluster["n1"].ask("SET", "another", "new")
         self.crema(cluster, "backup", directory)
         cluster["n1"].ask("FLUSHDB")
         changed = directory / "0002" / "default-1.values.zst"
@@ -204,7 +205,9 @@ class Refused(BackupCase):
         _, told = self.crema(cluster, "restore", directory, code=1)
         self.assertIn("0002/default-1.values.zst is damaged", told)
         self.assertIn("allowed: --at 1, ", told)
-        self.assertIn(b"backup 1 is whole\nbackup 2 has failed the check\n", self.crema(cluster, "backup", directory, "--check", code=1)[0])
+        checked = self.crema(cluster, "backup", directory, "--check", code=1)[0].decode()
+        self.assertIn("backup 1 is whole\nbackup 2 has failed the check\n", checked)
+        self.assertRegex(checked, "the newest intact backup was begun at .*, and has 1000 keys")
         changed.write_bytes(bytes_before)
         (directory / "0001" / "default-1.keys.zst").unlink()
         _, told = self.crema(cluster, "restore", directory, code=1)
