@@ -6,12 +6,14 @@ let wholeHistoryAt = -Infinity;
 const staleSeconds = 20;
 
 const perSecond = field => x => 1000 * x[field] / Math.max(x.period_ms, 1);
-/// A member stands out in a graph if its value is above `notable`, and three times that of the others.
+/// A member stands out in a graph if its value is above `notable`, and three times that of the others. In a graph
+/// that `showsWaits`, the members that wait for a slow one are not named.
 const graphs = [
   {id: "requests", title: "Requests per second", value: perSecond("requests"), text: number},
   {id: "p99", title: "99th percentile of requests", value: x => x.p99_us / 1e6, text: x => x > 0 ? latency(x) : "–", notable: .02,
-   needsRequests: true},
-  {id: "round-trip", title: "Round trip to peers", value: x => x.round_trip_us / 1e6, text: x => x > 0 ? latency(x) : "–", notable: .02},
+   needsRequests: true, showsWaits: true},
+  {id: "round-trip", title: "Round trip to peers", value: x => x.round_trip_us / 1e6, text: x => x > 0 ? latency(x) : "–", notable: .02,
+   showsWaits: true},
   {id: "sync", title: "Time of a disk sync", value: x => x.sync_ms / 1000, text: x => x > 0 ? latency(x) : "below 1 ms", notable: .02},
   {id: "failures", title: "Failed requests per second", value: perSecond("failures"), text: number, notable: .1, needsRequests: true},
   {id: "cpu", title: "CPU, of one core", value: x => x.cpu_permille / 10, text: x => `${number(x)} %`, notable: 50},
@@ -64,7 +66,8 @@ function figureOf(graph, members, from) {
   const width = 300, top = 18, bottom = 100, span = historyTime - from;
   const shown = members.map(m => ({...m, samples: (samplesBy.get(m.name)?.samples || []).filter(x => x.time_s >= from)}));
   const most = shown.reduce((all, m) => m.samples.reduce((x, y) => Math.max(x, graph.value(y)), all), 0);
-  const high = outliers(graph, members.map(x => x.name));
+  const slow = graph.showsWaits ? members.filter(x => x.slow).map(x => x.name) : [];
+  const high = outliers(graph, members.map(x => x.name)).filter(x => slow.length === 0 || slow.includes(x.name));
   const chosen = marked ?? (members.length > colours.length ? high[0]?.name : null);
   const line = m => m.samples.map((x, i) => {
     const point = `${(width * (x.time_s - from) / span).toFixed(1)} ${(bottom - (bottom - top) * graph.value(x) / (most || 1)).toFixed(1)}`;

@@ -68,14 +68,14 @@ const isLocal = host => /^(localhost|127\.|\[::1\])/.test(host);
 
 /// One button per member, by zone.
 function showChoices(id, members) {
-  draws(id, [members.map(x => [x.name, x.zone, x.colour, x.state]), marked], () => {
+  draws(id, [members.map(x => [x.name, x.zone, x.colour, x.state, Boolean(x.slow)]), marked], () => {
     const zones = zonesIn(members);
     const choice = m => button({"aria-pressed": marked === m.name}, () => {
       marked = marked === m.name ? null : m.name;
       showGraphs();
       showRing();
       $(id).querySelector("[aria-pressed=true]")?.focus();
-    }, swatch(m.colour), m.name + (m.state === "up" || m.avoids_this_node || isRelayed(m) ? "" : " (down)"));
+    }, swatch(m.colour), m.name + (m.state === "up" || m.avoids_this_node || isRelayed(m) ? "" : m.slow ? " (left out)" : " (down)"));
     $(id).replaceChildren(...zones.map(zone => element("div", {},
       ...(zones.length > 1 || zone ? [element("h3", {}, zone ? `Zone ${zone}` : "No zone")] : []),
       ...members.filter(x => x.zone === zone).map(choice))));

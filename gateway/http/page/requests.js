@@ -47,7 +47,7 @@ function showCommands(metrics, uptime) {
   const lately = between(looks[0], now).sort((a, b) => b.count - a.count);
   table("commands", ["Command", "#per second", "#average", "#99 %"], lately.slice(0, 8).map(
     x => [x.name.toUpperCase(), number(x.count / s), latency(x.seconds / x.count), within(x.slowest)]),
-    "No request in the last ten seconds.");
+    s < 1 ? "Counting begins now." : `No request in the last ${Math.floor(s)} s.`);
 }
 
 /// A request, and how it went if that is known: a line for the whole, for each node, and for each exchange.
