@@ -53,6 +53,8 @@ endif()
 if(CREMA_SANITIZE)
   # Reports end the program. Null references may be recoverable, else scripts/sanitizers/ubsan.supp has no effect on CAF's own.
   target_compile_options(crema_options INTERFACE -fsanitize=${CREMA_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all -fsanitize-recover=null)
+  # The sanitizers' checks give GCC false warnings of this kind.
+  target_compile_options(crema_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_link_options(crema_options INTERFACE -fsanitize=${CREMA_SANITIZE})
 endif()
 
