@@ -374,7 +374,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](const peer_epoch& x) { self->state.table->on_epoch(x.node, x.epoch); },
       [self](const peer_notice& x) {
         self->state.table->on_drain(x.node, x.drained);
-        self->state.table->on_pace(x.node, x.is_slow || !x.unfit.empty());
+        self->state.table->on_pace(x.node, x.is_slow, !x.unfit.empty());
       },
       [self](const peer_time& x) {
         self->state.peer_of(x.node).time = x.time;

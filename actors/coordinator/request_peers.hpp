@@ -38,7 +38,8 @@ public:
     size_t requests = 0;
     uint64_t epoch = 0; ///< The newest that it is known to know.
     bool drained = false;
-    bool is_late = false;                       ///< The gossiper finds it slow, or it says that it is unfit.
+    bool is_unfit = false;                      ///< By its own account.
+    bool is_late = false;                       ///< The gossiper finds it slow, or it is unfit.
     bool relayed = false;                       ///< Usable only through another peer.
     bool is_straggler = false;                  ///< `is_late`, or much slower at reads than other peers lately.
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.
@@ -59,7 +60,10 @@ public:
   /// A member that is known to speak older messages only; nothing: there is none.
   std::optional<node_id> older_than(uint16_t version) const;
   void on_drain(node_id node, bool drained) { at(node).drained = drained; }
-  void on_pace(node_id node, bool is_slow) { at(node).is_straggler = at(node).is_late = is_slow; }
+  void on_pace(node_id node, bool is_slow, bool is_unfit) {
+    at(node).is_unfit = is_unfit;
+    at(node).is_straggler = at(node).is_late = is_slow || is_unfit;
+  }
   void on_route(node_id node, bool relayed) { at(node).relayed = relayed; }
   void on_round_trip(node_id node, protocol::monotonic took) { distances_.set_round_trip(node, took); }
   /// @returns new members that have not come in time.

@@ -48,7 +48,7 @@ public:
   void on_route(node_id node, bool relayed) { peers.on_route(node, relayed); }
   void on_round_trip(node_id node, protocol::monotonic took) { peers.on_round_trip(node, took); }
   /// A drained node is asked last.
-  void on_pace(node_id node, bool is_slow) { peers.on_pace(node, is_slow); }
+  void on_pace(node_id node, bool is_slow, bool is_unfit) { peers.on_pace(node, is_slow, is_unfit); }
   void on_drain(node_id node, bool drained) { peers.on_drain(node, drained); }
   /// A node is `usable` while it is linked and up. When it becomes unusable, its pending answers count as lost.
   /// Requests that need a new member wait for its first link.

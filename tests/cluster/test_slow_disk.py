@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 import resp
-from harness import ADDRESS_SANITIZED, ClusterCase, wait_until
+from harness import ADDRESS_SANITIZED, SLOWNESS, ClusterCase, wait_until
 
 BUCKETS = [{"name": "synced", "db": 0, "n": 1, "r": 1, "w": 1, "durability": "fsync"},
            {"name": "plain", "db": 1, "n": 1, "r": 1, "w": 1, "durability": "interval"},
@@ -24,6 +24,18 @@ class SlowDisk(ClusterCase):
             node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(holds[node.name])}
         cluster.start()
         return holds
+
+    def test_a_fallback_stands_in_for_a_disk_that_hangs(self):
+        cluster = self.cluster(3, buckets=[{"name": "two", "db": 0, "n": 2, "r": 1, "w": 2, "durability": "fsync"}], start=False)
+        holds = self.start_with_hold(cluster)
+        n1 = cluster.wait_complete()["n1"]
+        holds["n2"].touch()
+        writes = [("SET", f"k{i}", i) for i in range(40)]
+        with n1.client() as client:
+            client.pipeline(writes)
+            wait_until(lambda: "n2 is unfit; all buckets still serve" in n1.ctl("status").stdout, 30 * SLOWNESS, "the disk hangs")
+            self.assertEqual(client.pipeline(writes), ["OK"] * len(writes))
+        holds["n2"].unlink()
 
     def test_a_strong_bucket_goes_on_without_a_disk_that_hangs(self):
         cluster = self.cluster(3, buckets=[{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}], start=False,

@@ -66,6 +66,8 @@ protocol::write_set write_phase::write_set_of(std::vector<node_id> nodes, bool i
 
 std::optional<node_id> write_phase::next_fallback() { return op_.replicas.next_fallback(stays_in_zone_); }
 
+bool write_phase::is_unfit(node_id node) const { return context().peers[node].is_unfit; }
+
 void write_phase::send_put(node_id to, timestamp after, bool any_time) {
   if (op_.session().takes_put(to))
     return;

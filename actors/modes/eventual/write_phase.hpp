@@ -50,6 +50,7 @@ private:
   void send_put(node_id to, timestamp after, bool any_time) override;
   bool admit_spare_delta(node_id to) override;
   std::optional<node_id> next_fallback() override;
+  bool is_unfit(node_id node) const override;
   void reply_written() override;
   void reply_failed(errc why, const protocol::shortfall& missing) override;
 

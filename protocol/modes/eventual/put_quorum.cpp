@@ -49,6 +49,13 @@ void put_quorum::take_fallbacks(put_outbox& out) {
   auto is_missed = [this](const node& x) { return x.what == state::unreachable && !is_spare(x); };
   for (auto missed = count_if(nodes_, is_missed); missed > 0; --missed)
     take_fallback(out);
+  auto is_unfit = [&out](const node& x) { return out.is_unfit(x.id); };
+  auto needs_unfit = [&] {
+    auto lacks = missing([&](const node& x) { return (x.what == state::acked || may_ack(x)) && !is_unfit(x); });
+    return lacks.needed > 0 && !lacks.owners;
+  };
+  for (auto found = any_of(nodes_, is_unfit); found && needs_unfit();)
+    found = take_fallback(out);
 }
 
 /// Lets remote owners count if the zone cannot make the quorum, unless the missing ones have to be local owners.
@@ -308,13 +315,15 @@ put_quorum::node* put_quorum::find(node_id id) {
 }
 
 /// Adds a fallback in place of an unavailable node, and sends it the delta at once if that exists.
-void put_quorum::take_fallback(put_outbox& out) {
+/// @returns false if there is none.
+bool put_quorum::take_fallback(put_outbox& out) {
   auto id = out.next_fallback();
   if (!id)
-    return;
+    return false;
   nodes_.push_back({*id, has_dot_ ? state::waiting : state::idle, false, false});
   if (has_dot_)
     out.send_delta(*id);
+  return true;
 }
 
 void put_quorum::fail(errc why, put_outbox& out) {

@@ -12,7 +12,7 @@
 // ahead that other nodes would refuse a later one, that ack is ignored as long as the others can make the quorum.
 //
 // An unavailable owner is replaced by the next fallback (sloppy quorum, Dynamo §4.6), which counts for W but not for
-// PW. A strict bucket has no fallbacks.
+// PW. A strict bucket has no fallbacks. An *unfit* node is still asked, but gets a fallback too if W would need it.
 //
 // An *awaited* owner is one whose link is still being set up. It gets no fallback. If the quorum needs it, the write or
 // its reply waits until the owner is linked or given up.
@@ -46,6 +46,8 @@ public:
   /// The next reachable node after the owners in the preference list, each once per request; nothing: there is none, or
   /// the bucket is strict.
   virtual std::optional<node_id> next_fallback() = 0;
+  /// True if the node runs, but says that it may not get a write done, as with a hanging disk.
+  virtual bool is_unfit(node_id /*node*/) const { return false; }
   /// Answer the client: at least `required` nodes have the write.
   virtual void reply_written() = 0;
   /// Answer the client: `missing` says what was not met, for the reason `why`.
@@ -149,7 +151,7 @@ private:
   shortfall missing(Predicate counts) const;
   uint32_t count(state what) const;
   node* find(node_id id);
-  void take_fallback(put_outbox& out);
+  bool take_fallback(put_outbox& out);
   node* best_dot_source();
   void ask_dot_source(put_outbox& out);
   void fail(errc why, put_outbox& out);

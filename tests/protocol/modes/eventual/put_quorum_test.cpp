@@ -302,6 +302,23 @@ TEST(PutQuorum, ReplacesAnOwnerThatIsDownByTheNextFallback) {
   EXPECT_EQ(out.take(), words{"written"});
 }
 
+TEST(PutQuorum, AddsFallbacksOnlyWhereWNeedsAnUnfitNode) {
+  auto asked = [](uint32_t w, uint32_t pw, std::vector<node_id> unfit) {
+    recorder out;
+    out.fallbacks = {f, g};
+    out.unfit = std::move(unfit);
+    put_quorum put({a, b, c}, {true, true, true}, w, pw);
+    put.start(out);
+    put.dot_given(a, 10, true, out);
+    return out.take();
+  };
+  EXPECT_EQ(asked(2, 0, {c}), (words{"put 1", "delta 2", "delta 3"}));
+  EXPECT_EQ(asked(3, 0, {c}), (words{"put 1", "delta 2", "delta 3", "delta 4"}));
+  EXPECT_EQ(asked(3, 3, {c}), (words{"put 1", "delta 2", "delta 3", "delta 4"}));
+  EXPECT_EQ(asked(3, 0, {c, f}), (words{"put 1", "delta 2", "delta 3", "delta 4", "delta 5"}));
+  EXPECT_EQ(asked(3, 0, {a, b, c, f, g}), (words{"put 1", "delta 2", "delta 3", "delta 4", "delta 5"}));
+}
+
 TEST(PutQuorum, LetsAFallbackGiveTheDotOnlyWhenNoOwnerIsReachable) {
   recorder out;
   out.fallbacks = {f, g};

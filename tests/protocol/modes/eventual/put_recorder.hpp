@@ -2,6 +2,7 @@
 
 #include "protocol/modes/eventual/put_quorum.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,6 +29,7 @@ struct put_recorder : put_outbox {
     fallbacks.erase(fallbacks.begin());
     return next;
   }
+  bool is_unfit(node_id node) const override { return std::ranges::contains(unfit, node); }
   void reply_failed(errc why, const shortfall& missing) override {
     said.push_back("failed " + std::string(to_string(why)) + " " + std::to_string(missing.had) + "/" +
                    std::to_string(missing.needed) + (missing.owners ? " owners" : "") +
@@ -40,6 +42,7 @@ struct put_recorder : put_outbox {
 
   std::vector<std::string> said;
   std::vector<node_id> fallbacks; // None: a strict bucket.
+  std::vector<node_id> unfit;
   int replies = 0;
   int written = 0;
   errc last_error = errc::ok;
