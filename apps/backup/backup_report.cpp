@@ -66,7 +66,7 @@ void tell_result(const backup_summary& summary) {
 }
 
 void tell_newest(const backup_point& x) {
-  std::cout << fmt::format("the newest intact backup was begun at {}, and has {}{} keys of the cluster {}\n",
+  std::cout << fmt::format("the newest complete, intact backup was begun at {}, and has {}{} keys of the cluster {}\n",
                            moment_in_words(x.begun_ms), x.has_estimates() ? "about " : "", x.keys(),
                            harmless(x.cluster));
 }
@@ -191,7 +191,9 @@ int report_backups(const backup_options& options) {
       std::cout << fmt::format("backup {} {}\n", x.number,
                                damages.empty() ? harmless(soundness_of(x)) : "has failed the check");
   }
-  auto intact = std::find_if(found.rbegin(), found.rend(), [](const auto& x) { return x.second.empty(); });
+  auto intact = std::find_if(found.rbegin(), found.rend(), [&backups](const auto& x) {
+    return x.second.empty() && !backups.find(x.first)->is_partial();
+  });
   if (options.check && !options.json && !options.quiet && intact != found.rend())
     tell_newest(*backups.find(intact->first));
   if (options.json)

@@ -207,7 +207,7 @@ class Refused(BackupCase):
         self.assertIn("allowed: --at 1, ", told)
         checked = self.crema(cluster, "backup", directory, "--check", code=1)[0].decode()
         self.assertIn("backup 1 is whole\nbackup 2 has failed the check\n", checked)
-        self.assertRegex(checked, "the newest intact backup was begun at .*, and has 1000 keys")
+        self.assertRegex(checked, "the newest complete, intact backup was begun at .*, and has 1000 keys")
         changed.write_bytes(bytes_before)
         (directory / "0001" / "default-1.keys.zst").unlink()
         _, told = self.crema(cluster, "restore", directory, code=1)

@@ -13,7 +13,7 @@ function showHealth() {
   if (!trouble && !last.status.backup)
     lines.push(["", "no run of `crema backup` has been reported to this cluster", ""]);
   if (!trouble && last.refused)
-    lines.push(["warn", `The node does not tell its topology: ${last.refused}`, ""]);
+    lines.push(["warn", `The ring is not shown: ${last.refused.split(" (")[0]}`, ""]);
   $("main").classList.toggle("stale", trouble !== null);
   draws("health", [verdict.summary, level, lines], () => {
     $("health").className = `across ${level}`;
