@@ -16,6 +16,10 @@ size_t sync_status::incomplete() const {
 }
 
 void sync_status::tell_incomplete() {
+  std::set<node_id> filling;
+  for (const auto& [vnode, owners] : incomplete_owners(ctx_.mirror()))
+    filling.insert(owners.begin(), owners.end());
+  ctx_.env->shared.write().condition.change([&filling](auto& board) { board.filling = std::move(filling); });
   auto count = incomplete();
   auto reported = rounds_.all_shards_reported();
   auto beginning = reported ? about_to_bootstrap(ctx_.mirror()) : count;

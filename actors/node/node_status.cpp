@@ -410,9 +410,9 @@ void on_status(node_self self, const status_query& query) {
                                         job->has_failed ? "has stopped: " + job->note : "is paused");
   else if (st.ring->job && st.ring->job->paused)
     all->status["paused"] = "the change of the members is paused";
-  if (protocol::is_served(*st.ring))
+  if (auto board = st.env->shared->condition.get(); protocol::is_served(*st.ring))
     all->status["safety"] = with_rejections(
-        st, protocol::safety_of(*st.ring, who_takes_requests(st), st.env->shared->condition.get().directories, stall));
+        st, protocol::safety_of(*st.ring, who_takes_requests(st), board.directories, stall, board.filling));
   add_slow_members(self, all->status, all->sums);
   add_disks(st, all->status, all->sums);
   add_tombstones(st.tombstones, all->status, all->sums);

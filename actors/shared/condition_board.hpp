@@ -25,6 +25,7 @@ public:
     std::map<node_id, uint64_t> backlog_bytes;           ///< For the gossiper, which resets them.
     std::map<node_id, uint64_t> directories;             ///< From the ring manager.
     std::map<node_id, protocol::node_progress> progress; ///< From the ring manager, while a change is under way.
+    std::set<node_id> filling;                           ///< From the handoff actor: the owners of incomplete copies.
     std::set<node_id> relayed;                ///< From the node actor: the members that run behind a broken link.
     std::string stall;                        ///< From the node actor: the cure for the members that stall a job.
     std::map<node_id, std::string> rejecting; ///< From the dialers: protocol::rejections.

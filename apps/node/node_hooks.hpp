@@ -34,8 +34,9 @@ public:
     std::function<bool(node_id)> is_up; ///< True for this node too.
     std::map<node_id, uint64_t> directories;
     protocol::rejections rejecting;
-    std::set<peer_call> calls; ///< Since the last view.
-    std::string stall{};       ///< The cure for the members that stall a job.
+    std::set<peer_call> calls;   ///< Since the last view.
+    std::string stall{};         ///< The cure for the members that stall a job.
+    std::set<node_id> filling{}; ///< The owners of incomplete copies.
   };
 
   virtual ~node_hooks() = default;

@@ -346,7 +346,8 @@ result<int> running_node::prepare_and_listen() {
 node_hooks::node_view running_node::view_for_hooks(std::set<peer_call> calls) const {
   auto is_up = [this, up = facts_->members_up()](node_id x) { return up.contains(env_->name_of(x)); };
   auto board = env_->shared->condition.get();
-  return {ring_.get(), env_->origin, is_up, board.directories, board.rejecting, std::move(calls), board.stall};
+  return {ring_.get(),     env_->origin,     is_up,       board.directories,
+          board.rejecting, std::move(calls), board.stall, board.filling};
 }
 
 void running_node::dial_moved(const node_hooks::node_view& view) {

@@ -333,8 +333,9 @@ result<void> serve_hooks::watch(const node_view& node) {
   if (compared_epoch_ != ring.epoch && settings_->note_later_values(ring, directory_.record))
     save_record();
   compare_settings(ring);
-  auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories, node.stall), ring,
-                                          node.is_up, node.rejecting);
+  auto safety =
+      protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories, node.stall, node.filling), ring,
+                                node.is_up, node.rejecting);
   constexpr std::chrono::seconds links_take{2}; // A link that is just being made is not reported as a failure.
   auto now = std::chrono::steady_clock::now();
   if (std::exchange(safety_seen_, safety) != safety)

@@ -34,8 +34,7 @@ std::string safety_in_change(const ring& now, size_t voters, const std::string& 
 }
 
 std::string safety_of_three_or_more(const ring& now, const std::function<bool(node_id)>& is_up,
-                                    const std::map<node_id, uint64_t>& directories) {
-  std::set<node_id> lagging;
+                                    const std::map<node_id, uint64_t>& directories, std::set<node_id> lagging) {
   for (const auto& m : now.members)
     if (auto known = directories.find(m.id); known == directories.end() || known->second != m.directory)
       lagging.insert(m.id);
@@ -111,7 +110,8 @@ bool needs_all_copies(const ring& now, const bucket& b) {
 }
 
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
-                      const std::map<node_id, uint64_t>& directories, const std::string& stall) {
+                      const std::map<node_id, uint64_t>& directories, const std::string& stall,
+                      const std::set<node_id>& filling) {
   auto voters = static_cast<size_t>(count_if(now.members, [](const member& m) { return m.votes(); }));
   auto copies = std::min<size_t>(now.buckets.front().n, voters);
   auto head = number(voters, "node") + ", " + std::to_string(copies) + (copies == 1 ? " copy: " : " copies: ");
@@ -123,7 +123,7 @@ std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up
     return head + "the data survives a restart, but not the loss of this node";
   if (voters == 2)
     return head + "two nodes do not yet survive the loss of one, because the other has no majority. Add a third node";
-  auto text = head + safety_of_three_or_more(now, is_up, directories);
+  auto text = head + safety_of_three_or_more(now, is_up, directories, filling);
   for (const auto& m : now.members)
     if (m.is_vacated())
       text.append("; ").append(m.name).append(" is vacated");

@@ -34,8 +34,10 @@ std::string objection_to_admission(const ring& now, const new_node& node);
 /// One sentence about the failures that the cluster survives now.
 /// @param directories that members run with. A member has lost its copies and its vote unless the ring names that one.
 /// @param stall the cure for the members that stall a change, if there are any.
+/// @param filling the members that own an incomplete copy in an eventual or causal bucket.
 std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
-                      const std::map<node_id, uint64_t>& directories, const std::string& stall = {});
+                      const std::map<node_id, uint64_t>& directories, const std::string& stall = {},
+                      const std::set<node_id>& filling = {});
 
 /// True if the loss of one node can stop requests to the bucket at another, because a quorum needs all its owners.
 bool needs_all_copies(const ring& now, const bucket& b);
