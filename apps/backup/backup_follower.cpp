@@ -44,6 +44,7 @@ public:
       }
       backup_summary summary;
       backup_run{of_point_, backups_, *check_, summary}.run();
+      of_point_.known_nodes = summary.nodes;
       const auto& point = summary.point;
       if (is_first && point.number == 0)
         return end_at_start(summary.errors.tell());
@@ -172,7 +173,7 @@ private:
     if (counts_for_status(o_.buckets, x) &&
         (std::exchange(reported_state_, state) != state || clock::now() > report_due_)) {
       auto due_s = o_.late_after_s ? 0 : std::max<uint64_t>(due_min_s, uint64_t{3} * o_.every_s);
-      report_outcome(o_.nodes, x, o_.late_after_s, due_s);
+      report_outcome(summary.nodes, x, o_.late_after_s, due_s);
       report_due_ =
           clock::now() + std::chrono::seconds{std::min(o_.late_after_s.value_or(due_s) / 4, report_interval_s)};
     }

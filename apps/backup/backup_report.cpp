@@ -66,9 +66,10 @@ void tell_result(const backup_summary& summary) {
 }
 
 void tell_newest(const backup_point& x) {
-  std::cout << fmt::format("the newest complete, intact backup was begun at {}, and has {}{} keys of the cluster {}\n",
-                           moment_in_words(x.begun_ms), x.has_estimates() ? "about " : "", x.keys(),
-                           harmless(x.cluster));
+  std::cout << fmt::format(
+      "the newest complete, intact backup was begun at {}, and has {}{} keys of the cluster {}{}\n",
+      moment_in_words(x.begun_ms), x.has_estimates() ? "about " : "", x.keys(), harmless(x.cluster),
+      x.left_out.empty() ? "" : ", without " + harmless(joined(x.left_out)));
 }
 
 bool is_damage(const std::string& finding) {

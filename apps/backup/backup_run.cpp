@@ -48,7 +48,10 @@ saved_bucket empty_bucket_like(const nlohmann::json& told, const backup_point& p
 } // namespace
 
 void backup_run::run() {
-  if (!look()) {
+  nodes_.remember(o_.known_nodes);
+  auto has_begun = look();
+  summary_.nodes = nodes_.addresses();
+  if (!has_begun) {
     point_ = {};
     return summary_.errors.add(why_);
   }

@@ -27,13 +27,15 @@ struct backup_options : transfer_options {
   bool follow = false;
   uint32_t every_s = 5;
   std::vector<std::string> keep_for; ///< As in parse_tier_ages(). Empty: the usual ages.
+  std::vector<address> known_nodes;  ///< backup_summary::nodes of the previous run.
 };
 
 /// The result of a backup run.
 struct backup_summary {
   backup_point point; ///< Its number is 0 if the run has not begun, and it is not `complete` if the run has stopped.
   uint64_t changed = 0, gone = 0;
-  uint64_t continues = 0; ///< The interrupted backup on which it builds; 0: none.
+  uint64_t continues = 0;     ///< The interrupted backup on which it builds; 0: none.
+  std::vector<address> nodes; ///< Where the cluster can be asked. Empty if no node was found.
   pruning pruned;
   failures errors;
 };

@@ -422,7 +422,9 @@ bool restore_run::write_keys() {
     std::cerr << fmt::format("{} keys have expired since the backup, and were left out{}\n", keys_.expired(),
                              o_.exact ? "; their later values were removed too" : "");
   if (o_.missing && !o_.quiet)
-    std::cerr << fmt::format("{} keys exist already, and were kept\n", keys_.kept());
+    std::cerr << fmt::format(
+        "{} keys exist already, and were kept{}\n", keys_.kept(),
+        keys_.kept() > 0 && nodes_.has_repeated() ? "; this run may have written some of them before a failure" : "");
   return true;
 }
 

@@ -136,7 +136,7 @@ bool pipeline::learn_partitions() {
 
 void pipeline::learn(const nlohmann::json& status) {
   if (by_default_) {
-    nodes_ = nodes_to_ask({});
+    nodes_ = nodes_to_ask(nodes_);
     for (const auto& m : members_to_ask(status))
       if (!contains(nodes_, m.where))
         nodes_.push_back(m.where);
@@ -360,6 +360,7 @@ bool pipeline::try_again(const std::string& cause) {
     pause_ = std::clamp(pause_ * 2, pause_min, pause_max);
     if (!connect())
       continue;
+    has_repeated_ = true;
     for (const auto& x : waiting_)
       send_to_node(x);
     return true;

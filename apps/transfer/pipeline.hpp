@@ -66,6 +66,13 @@ public:
   /// A pipeline to the same nodes, without a rate, and not yet open.
   pipeline another() const { return {nodes_, patience_, 0}; }
 
+  /// The given nodes, or else the members that have become known.
+  const std::vector<address>& addresses() const { return nodes_; }
+  /// Begins with the addresses() of an earlier pipeline, because the node that was found first may be down by now.
+  void remember(const std::vector<address>& known) { nodes_ = known.empty() ? nodes_ : known; }
+  /// True if requests with an unknown outcome were sent again.
+  bool has_repeated() const { return has_repeated_; }
+
   /// Finds a node that serves. @returns false if there is none: why(). So do the others.
   bool open();
   /// Asks again which buckets there are.
@@ -128,7 +135,7 @@ private:
   void drop_unrepeatable();
 
   std::vector<address> nodes_; ///< The one that is asked now is the last.
-  bool by_default_, uses_majorities_ = false, has_warned_of_quorums_ = false;
+  bool by_default_, uses_majorities_ = false, has_warned_of_quorums_ = false, has_repeated_ = false;
   std::chrono::milliseconds patience_;
   uint32_t rate_;
   clock::time_point next_{}; ///< A request may be sent then.

@@ -7,7 +7,7 @@ import subprocess
 import urllib.request
 
 from harness import BINARY, ClusterCase, wait_until
-from serve import GROWS_WITHIN, SECRET, Served, free_serve_port
+from serve import GROWS_WITHIN, SECRET, SURVIVES, Served, free_serve_port
 from test_configuration import snapshot
 
 ACL_FILE = "user default off\nuser ops on >secret ~* &* +@all\nuser shop on >cart ~* +@all -@dangerous bucket:3\n"
@@ -118,6 +118,45 @@ class ServeTools(ClusterCase):
             node.start()
         nodes.wait_safe()
         self.assertEqual(self.crema(first, "get", "k", "--address", first.address, "--cacert", "tls/ca.crt"), "v\n")
+
+    def test_a_cluster_is_not_called_safe_while_a_copy_is_being_filled(self):
+        nodes = self.three()
+        first, *others = nodes.running()
+        self.crema(first, "ctl", "bucket", "create", "notes", "db=100", "mode=eventual", "n=2", "r=1", "w=2", "--address", first.address)
+        with first.client(db=100) as client:
+            wait_until(lambda: client.call("SET", "k", "v") == "OK", GROWS_WITHIN, "the bucket takes writes")
+            for i in range(600):
+                self.assertEqual(client.call("SET", f"k{i}", os.urandom(100_000)), "OK")
+        name = first.status()["node"]
+        first.terminate()
+        self.crema(first, "rebuild", "--dir", first.dir)
+        (first.cwd / "slow.json").write_text('{"sync": {"mb_per_s_max": 1}}')
+        first.options += ["--config", "slow.json"]
+        first.start()
+
+        def only_the_notes_lack_a_copy(node):
+            return [x["name"] for x in node.status()["buckets"] if x["copies_live"] < x["copies_wanted"]] == ["notes"]
+        for node in others:
+            wait_until(lambda node=node: node.sees(name, "up") and only_the_notes_lack_a_copy(node), GROWS_WITHIN, "the dbs are whole")
+            wait_until(lambda node=node: f"waiting for {name} to catch up" in node.status()["safety"], GROWS_WITHIN, "it is named")
+            self.assertTrue(only_the_notes_lack_a_copy(node))
+        self.assertNotIn(SURVIVES, first.log_text())
+
+    def test_a_continuous_backup_outlasts_the_node_that_it_has_found(self):
+        first, second, _ = self.three().running()
+        self.crema(first, "ctl", "bucket", "set", 0, "keep_changes_s=3600", "--address", first.address)
+        log = first.cwd / "backup.log"
+        with open(log, "wb") as out:
+            follower = subprocess.Popen([BINARY, "backup", "saved", "--follow", "--every", "1"], cwd=first.cwd, stdout=out, stderr=out,
+                                        env={**os.environ, "CREMA_PORT": str(first.port)})
+        self.addCleanup(follower.wait)
+        self.addCleanup(follower.kill)
+        wait_until(lambda: "is complete" in log.read_text(), GROWS_WITHIN, "the first point is made")
+        first.kill()
+        for key in "a", "b":  # The point under way may have found the first node.
+            wait_until(lambda key=key: second.ask("SET", key, "v") == "OK", GROWS_WITHIN, "writes go on")
+            points = log.read_text().count("is complete")
+            wait_until(lambda points=points: log.read_text().count("is complete") > points, GROWS_WITHIN, "a further point is made")
 
     def test_a_user_who_may_only_read_saves_the_shared_budget(self):
         node = Served(self).add().start().wait_ready()
