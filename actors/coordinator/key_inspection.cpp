@@ -102,8 +102,7 @@ private:
     auto is_cut = ranges.size() > ranges_max;
     ranges.resize(std::min(ranges.size(), ranges_max));
     auto text = joined(ranges, " ", [this](const protocol::dot_range& x) {
-      return issuer_of(x.replica) + ":" + (x.first == 1 || x.first == x.last ? "" : std::to_string(x.first) + "-") +
-             std::to_string(x.last);
+      return issuer_of(x.replica) + ":" + (x.first == 1 ? "" : std::to_string(x.first) + "-") + std::to_string(x.last);
     });
     return is_cut ? text + " and more" : text;
   }
