@@ -375,6 +375,13 @@ struct gathering {
         if (protocol::may_hold_last_copy(*ring, m.id, b, ring->owners_of(0, b).size()))
           entry["last_copies_may_be_at"].push_back(m.name);
     }
+    std::map<node_id, size_t> to_fill;
+    for (const auto& [vnode, owners] : incomplete)
+      for (auto owner : owners)
+        ++to_fill[owner];
+    for (size_t i = 0; i < ring->members.size(); ++i)
+      if (const auto* count = find_value(to_fill, ring->members[i].id))
+        status["members"][i]["copies_to_fill"] = *count;
     if (sums["agreement_blocked"] > 0)
       status["blocked"] = cure_of_new_directories;
     sums["agreement_blocked"] = status.contains("blocked") ? 1 : 0;

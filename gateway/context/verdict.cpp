@@ -368,7 +368,17 @@ private:
       found_.push_back({level::warning, "", buckets_in_words(names, buckets.size()) + ": " + trouble});
     if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
       add(level::warning, "some replicas are behind",
-          "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet");
+          "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet" +
+              copies_to_fill());
+  }
+
+  /// A node knows only of the partitions that it owns itself.
+  std::string copies_to_fill() const {
+    std::string text;
+    for (const auto& m : members_)
+      if (auto count = number_in(m, "copies_to_fill"); count > 0)
+        text += fmt::format("; {} has at least {} left to fill", text_in(m, "name"), count);
+    return text;
   }
 
   static std::string buckets_in_words(const name_list& names, size_t all) {

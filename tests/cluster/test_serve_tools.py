@@ -139,7 +139,7 @@ class ServeTools(ClusterCase):
         for node in others:
             wait_until(lambda node=node: node.sees(name, "up") and only_the_notes_lack_a_copy(node), GROWS_WITHIN, "the dbs are whole")
             wait_until(lambda node=node: f"waiting for {name} to catch up" in node.status()["safety"], GROWS_WITHIN, "it is named")
-            self.assertTrue(only_the_notes_lack_a_copy(node))
+            self.assertRegex(node.ctl("status").stdout, rf"{name}\s+has\s+at\s+least\s+\d+\s+left")
         self.assertNotIn(SURVIVES, first.log_text())
 
     def test_a_continuous_backup_outlasts_the_node_that_it_has_found(self):
