@@ -170,6 +170,7 @@ public:
   using fault::fault;
 
   void strike() override {
+    s_.log.has_damaged_blocks = true;
     if (s_.random.one_in(3) && !s_.w.may_lack_newest_version() && !s_.dead)
       return hit_all();
     for (auto nodes = s_.random.between(1, 3); nodes > 0; --nodes)
@@ -190,7 +191,6 @@ private:
 
   /// An older release cannot take keys from a damaged copy, nor give them to a damaged primary.
   void hit(size_t node) {
-    s_.log.has_damaged_blocks = true;
     if (s_.w.may_lack_newest_version())
       node = s_.fragile;
     if (!s_.w.running(node) || !s_.w.member(node) || s_.dead)
