@@ -35,7 +35,7 @@ struct backup_summary {
   backup_point point; ///< Its number is 0 if the run has not begun, and it is not `complete` if the run has stopped.
   uint64_t changed = 0, gone = 0;
   uint64_t continues = 0;     ///< The interrupted backup on which it builds; 0: none.
-  std::vector<address> nodes; ///< Where the cluster can be asked. Empty if no node was found.
+  std::vector<address> nodes; ///< The given addresses, or those of the members. Empty: none is known.
   pruning pruned;
   failures errors;
 };

@@ -24,7 +24,7 @@ result<void> run_kv_ready(call& c) {
 
 void run_kv_status(call& c) { ask_for_json(c, status_request{}); }
 
-/// What a tool has reported must outlast this node.
+/// Replies when the reachable peers have the new event or backup outcome, so that it survives a crash of this node.
 void confirm_when_shared(call& c) {
   ask_peers(c, {}, [](writer& out, const client_findings&) { out.ok(); });
 }

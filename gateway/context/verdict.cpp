@@ -372,7 +372,7 @@ private:
               copies_to_fill());
   }
 
-  /// A node knows only of the partitions that it owns itself.
+  /// The counts are lower bounds, because this node sees incomplete copies only in the partitions that it owns.
   std::string copies_to_fill() const {
     std::string text;
     for (const auto& m : members_)

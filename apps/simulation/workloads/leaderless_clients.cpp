@@ -134,8 +134,8 @@ void leaderless_clients::read_everything() {
 
 void leaderless_clients::write_through(const std::vector<size_t>& nodes, const std::string& prefix,
                                        bool times_are_ahead) {
-  // Release 0.1.0 refuses times that are far ahead. If it was down while the others reached them, the owners are of two
-  // kinds, and only the larger half of them can store the same write.
+  // A node of release 0.1.0 refuses timestamps that are far ahead of its own. If it was down while the hybrid clocks of
+  // other owners ran ahead, only half of the owners, rounded up, are sure to accept the same write.
   constexpr uint16_t last_of_first_release = 13;
   auto owners_may_differ =
       times_are_ahead && any_of(nodes, [this](size_t n) { return w.message_version(n) <= last_of_first_release; });
