@@ -9,6 +9,8 @@
 
 #include <caf/actor.hpp>
 
+#include <map>
+
 namespace crema {
 
 /// The first message on a new connection, to the peer's published root. -> welcome, or an error that says why not. Both
@@ -250,7 +252,7 @@ struct heartbeat {
   /// The peers that the sender can relay requests to. Since version 22; later as protocol::to_id_ranges().
   std::vector<node_id> reaches;
   static constexpr uint16_t first_with_id_ranges = 28;
-  static constexpr uint16_t first_with_disk_reserves = 32;
+  static constexpr uint16_t first_with_disk_reserves = 32, first_with_older_links = 32;
   static constexpr uint16_t first_with_sentinel = 23; ///< The version of the following fields.
   protocol::master_note master{};
   protocol::sentinel_usage sentinel{};
@@ -271,6 +273,8 @@ struct heartbeat {
   bool leaves_verdict = false; ///< protocol::slow_peers::verdict::is_left_to_peer. Since version 31.
   std::string victim_offers{}; ///< budget_board::offers_for_peers(). Since version 31.
   uint64_t disk_reserve = 0;   ///< protocol::node_usage. Since version 32.
+  /// The version of each of the sender's links that speaks an older one than the sender's newest. Since version 32.
+  std::map<node_id, uint16_t> older_links{};
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
@@ -304,7 +308,8 @@ struct heartbeat {
         since(first_with_victim_offers, x.version, x.victim_offers),
         since(first_with_slow_nodes, x.version, x.leaves_verdict),
         since(first_with_lag_notes, x.version, x.pace.sees_lag),
-        since(first_with_disk_reserves, x.version, x.disk_reserve));
+        since(first_with_disk_reserves, x.version, x.disk_reserve),
+        since(first_with_older_links, x.version, x.older_links));
   }
 };
 

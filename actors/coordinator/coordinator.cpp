@@ -273,7 +273,7 @@ void set_route(coordinator_state& st, const peer_route& route) {
   if (had_one && !p.up) // The former relay may have lost what it was sent.
     st.table->on_node(route.node, false, p.why, p.loss);
   if (route.via && !p.linked)
-    st.table->on_version(route.node, first_with_relays);
+    st.table->on_version(route.node, route.version);
   st.table->on_route(route.node, route.via.has_value());
   st.table->on_node(route.node, p.usable(), p.why_not_direct(*st.env), p.loss);
 }

@@ -86,6 +86,7 @@ heartbeat own_heartbeat(gossiper_self self) {
   h.release = st.env->release;
   h.incidents = st.env->shared->condition.incidents_of(st.env->self);
   h.reaches = reach_told_to(st, std::nullopt);
+  h.older_links = st.relays->older_links();
   h.expired_keys = st.env->shared->removals.expired.own;
   h.evicted_keys = st.env->shared->removals.evicted.own;
   h.expired_fields = st.env->shared->removals.expired_fields.own;

@@ -43,6 +43,12 @@ void relay::on_liveness(node_id node, bool up) {
 void relay::on_heartbeat(const heartbeat& h) {
   auto& from = peers_.at(h.from);
   from.time = h.time;
+  if (from.older_links != h.older_links) {
+    auto before = std::exchange(from.older_links, h.older_links);
+    for (const auto& [node, via] : routes_.routes())
+      if (via == h.from && value_or(before, node, from.version) != value_or(from.older_links, node, from.version))
+        tell_route(node, via);
+  }
   if (from.reaches != h.reaches) {
     from.reaches = h.reaches;
     auto nodes = h.version >= heartbeat::first_with_id_ranges ? protocol::from_id_ranges(h.reaches) : h.reaches;
@@ -72,10 +78,22 @@ void relay::update_routes() {
                     .text = fmt::format("{1} still reaches {0}, so the link to {0} is broken: requests go through {1}",
                                         env_->name_of(node), env_->name_of(*via)),
                     .is_warning = true});
-    for (const auto& listener : listeners_)
-      self_.send(listener, peer_route{node, via, via ? peers_.at(*via).handles.gossiper : caf::actor{}});
+    tell_route(node, via);
   }
   tell_gateway();
+}
+
+void relay::tell_route(node_id node, std::optional<node_id> via) {
+  peer_route route{node, via, {}};
+  if (via) {
+    const auto& by = peers_.at(*via);
+    route.relay = by.handles.gossiper;
+    route.version = by.version < heartbeat::first_with_older_links
+                        ? first_with_relays
+                        : std::min(by.version, value_or(by.older_links, node, by.version));
+  }
+  for (const auto& listener : listeners_)
+    self_.send(listener, route);
 }
 
 const relay::peer* relay::first_hop(node_id node) const {
@@ -108,6 +126,14 @@ std::vector<node_id> relay::reaches() const {
     if (routes_.is_up(node) && x.version >= first_with_relays)
       nodes.push_back(node);
   return nodes;
+}
+
+std::map<node_id, uint16_t> relay::older_links() const {
+  std::map<node_id, uint16_t> versions;
+  for (const auto& [node, x] : peers_)
+    if (x.version < env_->speaks.newest)
+      versions.emplace(node, x.version);
+  return versions;
 }
 
 void relay::publish(const publication& x) {

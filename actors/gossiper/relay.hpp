@@ -28,6 +28,8 @@ public:
   void on_tick();
   /// The peers to which this node can relay, in ascending order.
   std::vector<node_id> reaches() const;
+  /// See heartbeat::older_links.
+  std::map<node_id, uint16_t> older_links() const;
   /// The number of nodes to which a linked peer can relay.
   size_t reached_by(node_id node) const { return peers_.at(node).reached; }
 
@@ -56,6 +58,7 @@ private:
     std::vector<node_id> reaches{}; // As in its last heartbeat; empty while it is down.
     size_t reached = 0;             // The number of nodes in `reaches`.
     bool reaches_self = false;
+    std::map<node_id, uint16_t> older_links{}; // As in its last heartbeat.
   };
   /// Coordinators number their requests independently, so operations get new numbers here.
   struct forwarded_batch {
@@ -67,6 +70,7 @@ private:
 
   protocol::monotonic now() const { return self_.clock().now().time_since_epoch(); }
   void update_routes();
+  void tell_route(node_id node, std::optional<node_id> via);
   /// The peer through which a message goes to `node`, which may be that node. Null: there is none.
   const peer* first_hop(node_id node) const;
   void tell_gateway();

@@ -44,6 +44,7 @@ struct peer_route {
   node_id node{};
   std::optional<node_id> via; ///< Nothing: there is no such route any more.
   caf::actor relay;           ///< The gossiper of `via`.
+  uint16_t version = 0;       ///< The newest version of messages that both links of the route are known to speak.
 };
 
 /// Gossiper -> coordinators, handoff: the newest time of its own clock that a peer has sent (heartbeat::time), give or

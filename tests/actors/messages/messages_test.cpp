@@ -369,8 +369,11 @@ TEST_F(Messages, HeartbeatsCarryThePaceOnlyToNodesThatKnowIt) {
   EXPECT_TRUE(round_trip(system_, h).pace.sees_lag);
   h.disk_reserve = 8;
   EXPECT_EQ(round_trip(system_, h).disk_reserve, 8U);
+  h.older_links = {{node_id{3}, 31}};
+  EXPECT_EQ(round_trip(system_, h).older_links, h.older_links);
   h.version = first_with_lag_notes - 1;
   EXPECT_EQ(round_trip(system_, h).disk_reserve, 0U);
+  EXPECT_TRUE(round_trip(system_, h).older_links.empty());
   EXPECT_FALSE(round_trip(system_, h).pace.sees_lag);
   h.version = first_with_slow_nodes - 1;
   EXPECT_EQ(fields(round_trip(system_, h)), fields(heartbeat{}));
