@@ -34,6 +34,8 @@ constexpr uint64_t unfinished_max = uint64_t{256} << 20;
 // So much is taken from one client that does not read its replies, and from all such clients.
 constexpr size_t kept_max = size_t{32} << 20;
 constexpr uint64_t kept_by_all_max = uint64_t{128} << 20;
+// A client whose kept commands are at their limit, and that reads nothing for so long, is taken to wait for the node.
+constexpr std::chrono::seconds deadlock_after{30};
 // A connection whose kept commands run lets the others have their turn after so much output.
 constexpr int outputs_per_turn = 4;
 
@@ -114,7 +116,7 @@ bool client_socket::begin() {
   if (got == 1 && first == tls::first_byte) {
     tls_ = std::make_unique<tls::socket>(own.connection(tls::credentials::role::client), socket_,
                                          tls::socket::side::accepted);
-    limit_handshake();
+    after(handshake_max, &client_socket::close);
     return shake_hands();
   }
   begun_ = true;
@@ -139,10 +141,12 @@ bool client_socket::shake_hands() {
   return true;
 }
 
-void client_socket::limit_handshake() {
-  timer_ = std::make_unique<timer>(home_.clock(), home_.loop());
-  timer_->start(handshake_max, [this] {
-    close();
+void client_socket::after(std::chrono::milliseconds delay, void (client_socket::*go_on)()) {
+  if (!timer_)
+    timer_ = std::make_unique<timer>(home_.clock(), home_.loop());
+  timer_->start(delay, [this, go_on] {
+    home_.look_at_clock();
+    (this->*go_on)();
     if (finished())
       home_.destroy(*this);
   });
@@ -249,12 +253,26 @@ void client_socket::count_input() {
   auto limit = kept_ ? kept_by_all_max : unfinished_max;
   if (now <= before || all <= limit)
     return;
-  break_off(fmt::format("BUSY {} MiB of commands that {} are held for all clients together; {}", limit >> 20,
-                        kept_ ? "wait until their replies are read" : "are not whole yet",
-                        kept_ ? "read replies while you send" : "send large values over fewer connections at once"));
+  drop_input(fmt::format("BUSY {} MiB of commands that {} are held for all clients together; {}", limit >> 20,
+                         kept_ ? "wait until their replies are read" : "are not whole yet",
+                         kept_ ? "read replies while you send" : "send large values over fewer connections at once"));
+}
+
+void client_socket::drop_input(std::string_view error) {
+  break_off(error);
   std::string().swap(input_);
   used_ = 0;
   count_input();
+}
+
+void client_socket::watch_for_deadlock() {
+  if (closed_ || eof_ || closing() || paused() || !awaited_.out || input_.size() - used_ < kept_max || wants_input())
+    return;
+  if (std::chrono::microseconds{env().steady_us() - std::max(read_at_us_, written_at_us_)} < deadlock_after)
+    return after(std::chrono::seconds{1}, &client_socket::pump);
+  drop_input(fmt::format("BUSY {} MiB of commands have waited for {} s until their replies are read, and were not run; "
+                         "read replies while you send, or send smaller pipelines",
+                         kept_max >> 20, deadlock_after.count()));
 }
 
 bool client_socket::may_keep() const {
@@ -279,6 +297,7 @@ void client_socket::pump() try {
   }
   show_activity(input_.size() - used_);
   look_at_backlog();
+  watch_for_deadlock();
   if (closed_)
     return;
   if (may_read()) {
@@ -378,15 +397,8 @@ bool client_socket::owes_script_reply() {
 void client_socket::close_blocked() {
   if (is_gone() || ((paused() || home_.poller().is_waiting(*this)) && !owes_script_reply()))
     return close();
-  if (!eof_ && !closing())
-    return;
-  if (!timer_)
-    timer_ = std::make_unique<timer>(home_.clock(), home_.loop());
-  timer_->start(std::chrono::milliseconds{10}, [this] {
-    check_end();
-    if (finished())
-      home_.destroy(*this);
-  });
+  if (eof_ || closing())
+    after(std::chrono::milliseconds{10}, &client_socket::check_end);
 }
 
 void client_socket::check_end() {

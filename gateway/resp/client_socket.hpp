@@ -58,7 +58,6 @@ private:
   /// Where clients may use TLS, their first byte says whether they do. @returns false while commands cannot be read.
   bool begin();
   bool shake_hands();
-  void limit_handshake();
   void on_readable();
   /// @returns false if there is no more to read for now.
   bool read_once();
@@ -66,6 +65,11 @@ private:
   bool take_in(std::string_view fresh);
   size_t run_commands(std::string_view input);
   void count_input();
+  /// Answers the commands that have not begun with one error, and then ends the connection.
+  void drop_input(std::string_view error);
+  /// A client that sends more than may_keep() allows before it reads a reply gets an error, instead of waiting for
+  /// ever.
+  void watch_for_deadlock();
   void look_at_backlog();
   void measure_backlog();
   bool may_read() const { return !eof_ && (wants_input() || may_keep()); }
@@ -77,6 +81,8 @@ private:
   bool leaves_after_this();
   /// In its next turn, once, unless the connection is closed by then.
   void later(bool& waiting, void (client_socket::*go_on)());
+  /// Replaces the previous call, if that is still pending.
+  void after(std::chrono::milliseconds delay, void (client_socket::*go_on)());
   void await(client_loop::directions wanted);
   void check_end();
   /// Closes a blocked connection, unless an open attempt may still serve it.
@@ -86,7 +92,7 @@ private:
   worker& home_;
   const int socket_;
   std::unique_ptr<tls::socket> tls_;        // Null: the connection is not encrypted.
-  std::unique_ptr<timer> timer_;            // Limits the handshake, and later repeats check_end().
+  std::unique_ptr<timer> timer_;            // For after().
   std::unique_ptr<receipt_watch> receipts_; // From the first pop on.
   int seconds_sent_away_ = 0;
   uint64_t read_at_us_, written_at_us_ = 0;

@@ -233,6 +233,30 @@ TEST_F(Server, ServesAClientThatSendsAllBeforeItReads) {
   expect_alive(client);
 }
 
+TEST_F(Server, TellsAClientThatWouldWaitForEverToReadWhileItSends) {
+  auto now_us = std::make_shared<std::atomic<uint64_t>>(0);
+  auto opts = test_options();
+  opts.steady_us = [now_us] { return now_us->load(); };
+  start(opts);
+  test_client client(port());
+  std::string value(1'000'000, 'v');
+  auto pair = encoded({"SET", "big", value}) + encoded({"GET", "big"});
+  constexpr size_t pairs = 100;
+  size_t sent = 0;
+  ASSERT_TRUE(eventually([&] {
+    if (client.writable(100))
+      sent += static_cast<size_t>(std::max<ssize_t>(client.try_send(pair.substr(sent % pair.size())), 0));
+    else
+      *now_us += 60'000'000;
+    return sent == pairs * pair.size();
+  }));
+  auto all = client.receive_all();
+  auto error = all.rfind("-BUSY 32 MiB of commands have waited for 30 s");
+  ASSERT_NE(error, std::string::npos);
+  auto replies = "+OK\r\n$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+  EXPECT_TRUE(error % replies.size() == 0 || error % replies.size() == 5) << "the error follows a whole reply";
+}
+
 TEST_F(Server, SendsClientsAwayForWhomTooMuchWaits) {
   start();
   std::string value(1'000'000, 'v'), commands;
