@@ -86,12 +86,17 @@ def amount(full, short):
     return short if os.environ.get("CREMA_SHORT") else full
 
 
+def preloaded(directory, name):
+    """Compiles `name`.c of this directory into `directory`. -> the library's path, for LD_PRELOAD."""
+    library = directory / f"{name}.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name(f"{name}.c")], check=True)
+    return str(library)
+
+
 def moved_clock(directory, seconds=0):
     """-> the environment of a process whose clock is ahead by the number of seconds in the file `directory`/skew."""
-    library = directory / "move_clock.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("move_clock.c")], check=True)
     (directory / "skew").write_text(str(seconds))
-    return {"LD_PRELOAD": str(library), "SKEW_FILE": str(directory / "skew")}
+    return {"LD_PRELOAD": preloaded(directory, "move_clock"), "SKEW_FILE": str(directory / "skew")}
 
 
 def child_setup(namespace=None):

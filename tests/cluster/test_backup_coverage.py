@@ -2,7 +2,6 @@
 
 import json
 import os
-import pathlib
 import pty
 import shutil
 import signal
@@ -11,7 +10,7 @@ import subprocess
 import unittest
 
 from disks import Disk, own_mounts
-from harness import ADDRESS_SANITIZED, BINARY, SLOWNESS, ClusterCase, long, wait_until
+from harness import ADDRESS_SANITIZED, BINARY, SLOWNESS, ClusterCase, long, preloaded, wait_until
 from network import Network
 from test_dump import MARK
 
@@ -80,9 +79,8 @@ class StaleNodes(CoverageCase):
                    {"name": "app", "db": 2, "mode": "strong"}]
         cluster = self.cluster(buckets=buckets, partitions=8, start=False)
         n1, _, n3 = cluster
-        library, hold = cluster.directory / "hold_sync.so", cluster.directory / "hold"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
-        n3.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold)}
+        library, hold = preloaded(cluster.directory, "hold_sync"), cluster.directory / "hold"
+        n3.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(hold)}
         cluster.start().wait_complete()
         for db in range(3):
             self.put(n1, db, named("before"))

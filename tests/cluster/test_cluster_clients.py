@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import resp
-from harness import SANITIZED, SLOWNESS, ClusterCase, child_setup, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, child_setup, preloaded, wait_until
 
 SOON = 40 * SLOWNESS
 APPLICATIONS = pathlib.Path(__file__).with_name("applications")
@@ -201,10 +201,9 @@ class Libraries(ClusterCase):
     @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
     def test_they_leave_a_master_whose_disk_hangs(self):
         cluster = self.cluster(start=False, buckets=[{**STRONG[0], "transactions": "bucket"}])
-        library = cluster.directory / "hold_sync.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        library = preloaded(cluster.directory, "hold_sync")
         for node in cluster:
-            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(cluster.directory / f"hold-{node.name}")}
+            node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(cluster.directory / f"hold-{node.name}")}
         master, other = self.master_and_other(cluster.start())
         self.start_applications(other)
         (cluster.directory / f"hold-{master.name}").touch()

@@ -1,13 +1,11 @@
 """Data that is in no cache: the reads of a request, and those of many clients, wait for the disk at the same time."""
 
 import contextlib
-import pathlib
-import subprocess
 import time
 import unittest
 
 import resp
-from harness import ADDRESS_SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import ADDRESS_SANITIZED, SLOWNESS, ClusterCase, preloaded, wait_until
 from test_convergent import wait_for_periods
 
 PATIENCE_MS = 60_000
@@ -31,10 +29,9 @@ class ColdReads(ClusterCase):
         self.node, self.hold, self.held = cluster["n1"], cluster.directory / "hold", cluster.directory / "held"
         with self.node.client(30 * SLOWNESS) as client:
             self.assertEqual([x for x in client.pipeline(commands) if isinstance(x, resp.Error)], [])
-        library = cluster.directory / "slow_read.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("slow_read.c")], check=True)
+        library = preloaded(cluster.directory, "slow_read")
         self.node.terminate()
-        self.node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(self.hold), "HELD_FILE": str(self.held)}
+        self.node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(self.hold), "HELD_FILE": str(self.held)}
         self.node.start().wait_ready()
         wait_until(lambda: self.node.ask("MSET", *(x for key in keys_of("~") for x in (key, 1))) == "OK", 30 * SLOWNESS, "it serves")
 

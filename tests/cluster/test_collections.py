@@ -4,14 +4,13 @@ tests/commands/collections_test.cpp compares the commands themselves with redis-
 """
 
 import json
-import pathlib
 import select
 import shutil
 import subprocess
 import unittest
 
 import resp
-from harness import COUNT_REMAINS, SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import COUNT_REMAINS, SANITIZED, SLOWNESS, ClusterCase, preloaded, wait_until
 from test_sloppy import explained
 from test_strong_recovery import RECOVERS, STRONG, answers
 
@@ -206,11 +205,10 @@ class Use(CollectionCase):
         values = [self.random.randbytes(1000) for _ in range(5000)]
         with node.client(RECOVERS) as client:
             client.pipeline([("RPUSH", "list", x) for x in values] + [("SET", f"text:{i}", values[i]) for i in range(100)])
-        library = cluster.directory / "slow_read.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("slow_read.c")], check=True)
+        library = preloaded(cluster.directory, "slow_read")
         hold, held = cluster.directory / "hold", cluster.directory / "held"
         node.terminate()
-        node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold), "HELD_FILE": str(held)}
+        node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(hold), "HELD_FILE": str(held)}
         answers(node.start().wait_ready(), "OK", "SET", "k", "v")
         for command, expected in ((("LINDEX", "list", 3000), values[3000]), (("KEYS", "text:7"), [b"text:7"])):
             hold.touch()

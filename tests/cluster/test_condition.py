@@ -3,12 +3,11 @@
 import ctypes
 import pathlib
 import shutil
-import subprocess
 import time
 import unittest
 
 import resp
-from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, preloaded, wait_until
 from test_crashes import PTRACE_DETACH, PTRACE_INTERRUPT, PTRACE_SEIZE
 from test_gray_failures import lagging, primary_of
 from test_http import ask
@@ -41,11 +40,10 @@ class HungDisk(ClusterCase):
 
     def start(self, size=3, buckets=None, peers=PATIENT, **environment):
         cluster = self.cluster(size, start=False, buckets=buckets or [{**APP, "n": size}], peers=peers)
-        library = cluster.directory / "hold_sync.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        library = preloaded(cluster.directory, "hold_sync")
         for node in cluster:
             node.hold = cluster.directory / f"hold-{node.name}"
-            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(node.hold), **environment}
+            node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(node.hold), **environment}
         write(cluster.start()["n1"], "SET", "k", "old")
         return cluster
 

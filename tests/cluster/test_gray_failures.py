@@ -1,11 +1,9 @@
 """Nodes that are up and yet of little use: one broken link, one slow disk."""
 
 import json
-import pathlib
-import subprocess
 import unittest
 
-from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, preloaded, wait_until
 from network import Network
 from test_sloppy import explained
 
@@ -66,6 +64,23 @@ class BrokenLink(ClusterCase):
     def test_the_same_with_two_lanes(self):
         self.check_relaying(lanes=2)
 
+    def test_a_node_that_starts_behind_a_broken_link_knows_the_release_of_the_far_end(self):
+        network = Network(self, 3)
+        cluster = self.cluster(network=network, buckets=[{"name": "boards", "db": 0, "conflict": "crdt"}], partitions=8)
+        near, _, far = cluster
+        self.assertEqual(near.ask("SET", "{s}:1", "one"), "OK")
+        near.terminate()
+        network.drop(0, [2])
+        near.start().wait_ready()
+        wait_until(lambda: "requests go through" in near.ctl("status").stdout, SETTLES, "there is a route")
+        self.assertEqual(near.ask("KV.RANGE", "{s}:"), [b"0", [b"{s}:1", b"one"]])
+        self.assertNotIn("older release", str(near.ask("KV.REPLICAS", "{s}:1")))
+        far.terminate()
+        far.file = cluster.directory / "older.json"
+        far.file.write_text(json.dumps({**cluster.config, "peers": {"message_version": 31}}))
+        far.start().wait_ready()
+        wait_until(lambda: "n3 runs an older release" in str(near.ask("KV.RANGE", "{s}:")), SETTLES, "the older release is noticed")
+
     def test_a_plan_knows_that_the_far_end_runs(self):
         network = Network(self, 4)
         near = self.cluster(4, network=network, partitions=8)["n1"]
@@ -79,10 +94,9 @@ class BrokenLink(ClusterCase):
 class SlowOwner(ClusterCase):
     def start(self, *more_buckets, **options):
         cluster = self.cluster(start=False, buckets=[APP, *more_buckets], **options)
-        library = cluster.directory / "hold_sync.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        library = preloaded(cluster.directory, "hold_sync")
         for node in cluster:
-            node.environment = {"LD_PRELOAD": str(library), "SLOW_FILE": str(cluster.directory / f"slow-{node.name}"),
+            node.environment = {"LD_PRELOAD": library, "SLOW_FILE": str(cluster.directory / f"slow-{node.name}"),
                                 "HOLD_FILE": str(cluster.directory / f"hold-{node.name}")}
         self.assertEqual(cluster.start()["n1"].ask("SET", "k", 0), "OK")
         self.count = 0

@@ -2,12 +2,10 @@
 
 import json
 import os
-import pathlib
-import subprocess
 import time
 import unittest
 
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SLOWNESS, ClusterCase, preloaded, wait_until
 from workload import Load
 
 KEYS = 10_000
@@ -128,9 +126,8 @@ class KillAll(ClusterCase):
 class LostTail(ClusterCase):
     def test_a_node_changes_its_replica_id_when_its_volume_has_lost_writes_but_not_after_a_kill(self):
         cluster = self.cluster(start=False)
-        node, hold, library = cluster["n1"], cluster.directory / "hold", cluster.directory / "hold_sync.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
-        node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold)}
+        node, hold, library = cluster["n1"], cluster.directory / "hold", preloaded(cluster.directory, "hold_sync")
+        node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(hold)}
         data = cluster.directory / node.entry["data_dir"]
 
         def replica_id():

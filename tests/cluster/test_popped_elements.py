@@ -4,13 +4,12 @@ import collections
 import contextlib
 import pathlib
 import socket
-import subprocess
 import threading
 import time
 import unittest
 
 import resp
-from harness import SANITIZED, SLOWNESS, ClusterCase, long, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, long, preloaded, wait_until
 from test_blocking import blocked
 from test_collections import wait_in_sync
 from test_strong_recovery import RECOVERS
@@ -44,11 +43,10 @@ class PopCase(ClusterCase):
 
     def start(self, size=3):
         cluster = self.cluster(size, buckets=[{**BUCKETS[0], "n": min(size, 3)}], start=False, peers={"failover_ms": 2500})
-        library = cluster.directory / "hold_sync.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        library = preloaded(cluster.directory, "hold_sync")
         self.hold, self.slow = cluster.directory / "hold", cluster.directory / "slow"
         for node in cluster:
-            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(self.hold), "SLOW_FILE": str(self.slow)}
+            node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(self.hold), "SLOW_FILE": str(self.slow)}
         cluster.start()
         wait_until(lambda: cluster["n1"].ask("SADD", "first", "x") in (0, 1), RECOVERS, "the bucket takes collections")
         return cluster

@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 
 import disks
-from harness import BINARY, SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SANITIZED, SLOWNESS, ClusterCase, preloaded, wait_until
 from serve import SECRET, Served
 
 HEALS = 60 * SLOWNESS
@@ -399,11 +399,10 @@ class SelfRepair(RepairCase):
 class ReadErrors(RepairCase):
     def on_faulty_volume(self, size):
         cluster = self.filled([{**STRONG[0], "n": size}], size=size)
-        library, self.fault = cluster.directory / "fail_reads.so", cluster.directory / "fault"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("fail_reads.c")], check=True)
+        library, self.fault = preloaded(cluster.directory, "fail_reads"), cluster.directory / "fault"
         for node in cluster:
             stop_with_table_files(node)
-            node.environment = {"LD_PRELOAD": str(library), "FAULT_FILE": str(self.fault)}
+            node.environment = {"LD_PRELOAD": library, "FAULT_FILE": str(self.fault)}
             node.start().wait_ready()
         return cluster
 

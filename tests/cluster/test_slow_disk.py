@@ -1,12 +1,10 @@
 """A sync that takes long holds up the writes that need it, and nobody else."""
 
 import concurrent.futures
-import pathlib
-import subprocess
 import unittest
 
 import resp
-from harness import ADDRESS_SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import ADDRESS_SANITIZED, SLOWNESS, ClusterCase, preloaded, wait_until
 
 BUCKETS = [{"name": "synced", "db": 0, "n": 1, "r": 1, "w": 1, "durability": "fsync"},
            {"name": "plain", "db": 1, "n": 1, "r": 1, "w": 1, "durability": "interval"},
@@ -17,11 +15,10 @@ BUCKETS = [{"name": "synced", "db": 0, "n": 1, "r": 1, "w": 1, "durability": "fs
 class SlowDisk(ClusterCase):
     def start_with_hold(self, cluster):
         """-> for each node the file that makes its syncs wait."""
-        library = cluster.directory / "hold_sync.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        library = preloaded(cluster.directory, "hold_sync")
         holds = {node.name: cluster.directory / f"hold-{node.name}" for node in cluster}
         for node in cluster:
-            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(holds[node.name])}
+            node.environment = {"LD_PRELOAD": library, "HOLD_FILE": str(holds[node.name])}
         cluster.start()
         return holds
 
