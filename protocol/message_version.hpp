@@ -37,6 +37,8 @@ namespace crema {
 ///       reads, the amendments of siblings, contexts that are marked with their key, the change feed, and inspections
 constexpr uint16_t message_version_oldest = 12;
 constexpr uint16_t message_version_newest = 32;
+/// A node that speaks an older one refuses writes with times that are far ahead of its own.
+constexpr uint16_t first_with_any_times = 14;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.

@@ -53,7 +53,6 @@ using gossiper_self = stateful<gossiper_state>*;
 namespace {
 
 constexpr std::chrono::microseconds clock_difference_max{protocol::cluster_time::close};
-constexpr uint16_t any_time_since = 14; // Speakers of older versions refuse writes with times that are far ahead.
 
 protocol::monotonic now(gossiper_self self) { return self->clock().now().time_since_epoch(); }
 
@@ -211,7 +210,7 @@ void set_members(gossiper_self self, const protocol::ring& ring) {
 void on_peers_changed(gossiper_self self) {
   const auto& st = self->state;
   if (auto& clock = st.env->shared.write().clock)
-    clock->bound_drift(any_of(st.peers, [](const auto& p) { return p.second.version < any_time_since; }));
+    clock->bound_drift(any_of(st.peers, [](const auto& p) { return p.second.version < first_with_any_times; }));
 }
 
 /// How far a peer is with the ring.

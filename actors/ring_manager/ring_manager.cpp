@@ -347,8 +347,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         if (m->what <= agreement_message::kind::propose && m->number == s.agreed->number() + 1 &&
             s.env->shared->leases.pace_of(x.from).peer < protocol::peer_pace::slow)
           s.roles.proposers->on_attempt(x.from, m->what == agreement_message::kind::propose, s.now());
-        if (protocol::agreement_backlog::takes(*m) &&
-            s.env->shared->leases.sync_times_of(s.env->self).recent >= protocol::sync_times::limping_from)
+        if (protocol::agreement_backlog::takes(*m) && s.env->shared->leases.sync_times_of(s.env->self).is_slow_now())
           return s.backlog.add(x.from, std::move(*m));
         s.agreed->on_message(x.from, *m, s.now(), s);
         settle(self);

@@ -35,6 +35,7 @@ public:
     auto has_followed = any_of(backups_.points(), [](const backup_point& x) { return x.tier != 0; });
     if (auto ready = has_followed ? result<void>{} : check_feeds(); !ready)
       return end_at_start(failed(ready.error().text));
+    std::vector<address> known_nodes;
     for (auto is_first = true; !interrupted(); is_first = false) {
       auto due = clock::now() + std::chrono::seconds{o_.every_s};
       if (auto damage = patrol_.visit(backups_); !damage.empty()) {
@@ -43,8 +44,8 @@ public:
           break;
       }
       backup_summary summary;
-      backup_run{of_point_, backups_, *check_, summary}.run();
-      of_point_.known_nodes = summary.nodes;
+      backup_run{of_point_, backups_, *check_, summary}.run(known_nodes);
+      known_nodes = summary.nodes;
       const auto& point = summary.point;
       if (is_first && point.number == 0)
         return end_at_start(summary.errors.tell());

@@ -47,8 +47,8 @@ saved_bucket empty_bucket_like(const nlohmann::json& told, const backup_point& p
 
 } // namespace
 
-void backup_run::run() {
-  nodes_.remember(o_.known_nodes);
+void backup_run::run(const std::vector<address>& known_nodes) {
+  nodes_.remember(known_nodes);
   auto has_begun = look();
   summary_.nodes = nodes_.addresses();
   if (!has_begun) {

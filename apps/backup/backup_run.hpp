@@ -27,7 +27,6 @@ struct backup_options : transfer_options {
   bool follow = false;
   uint32_t every_s = 5;
   std::vector<std::string> keep_for; ///< As in parse_tier_ages(). Empty: the usual ages.
-  std::vector<address> known_nodes;  ///< backup_summary::nodes of the previous run.
 };
 
 /// The result of a backup run.
@@ -48,7 +47,8 @@ public:
 
   /// Saves what it can. A bucket that cannot be read gets a gap. The run stops only if it is interrupted, cannot write
   /// its files, or reaches no node at all.
-  void run();
+  /// @param known_nodes backup_summary::nodes of the previous run.
+  void run(const std::vector<address>& known_nodes = {});
 
 private:
   /// How a bucket is read.

@@ -18,6 +18,7 @@ struct sync_times {
   duration recent{}; ///< What a sync has taken throughout the last seconds. 0: not known.
   duration held{};   ///< What it took when the disk last limped, until it has been quick for long enough. Else 0.
 
+  bool is_slow_now() const { return recent >= limping_from; }
   bool is_limping() const { return held.count() > 0; }
 };
 

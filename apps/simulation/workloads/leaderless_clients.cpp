@@ -136,9 +136,8 @@ void leaderless_clients::write_through(const std::vector<size_t>& nodes, const s
                                        bool times_are_ahead) {
   // A node of release 0.1.0 refuses timestamps that are far ahead of its own. If it was down while the hybrid clocks of
   // other owners ran ahead, only half of the owners, rounded up, are sure to accept the same write.
-  constexpr uint16_t last_of_first_release = 13;
   auto owners_may_differ =
-      times_are_ahead && any_of(nodes, [this](size_t n) { return w.message_version(n) <= last_of_first_release; });
+      times_are_ahead && any_of(nodes, [this](size_t n) { return w.message_version(n) < first_with_any_times; });
   auto& c = clients.front();
   for (const auto& b : w.newest_ring().buckets) {
     for (auto node : b.has_primaries() ? std::vector<size_t>{} : nodes) {
