@@ -326,7 +326,7 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
   auto* view = add("status", "Show a node's view of the cluster: members, buckets and problems", status);
   view->add_flag("--details", options->details, "Also show counters and the sync state of each peer");
   view->footer("Example:\n  crema ctl status --json | jq .members");
-  auto* probe = add("ready", "Exit with 0 if the node serves requests; needs no password", ready);
+  auto* probe = add("ready", "Exit with 0 if the node has started and is fit; needs no password", ready);
   probe->add_option("--bucket", options->bucket, "The node must be able to serve this bucket (name or db)");
   probe->footer("Example, as the health check of a container:\n  crema ctl ready");
   auto* stop = add("ok-to-stop", "Exit with 0 if all members are up and in sync, so that one may stop", ok_to_stop);

@@ -30,9 +30,9 @@ json brief_members(std::vector<json> members) {
       m["primaries"] = 0;
     if (m.contains("slow"))
       m["state"] = text_in(m, "state") + ", slow";
-    for (const char* name :
-         {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit", "unfit_ms",
-          "slow_sync_ms", "slow_disk_ms", "epoch", "awaited", "avoids_this_node", "via", "unusable_secret_file"})
+    for (const char* name : {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit",
+                             "unfit_ms", "slow_peers", "slow_sync_ms", "slow_disk_ms", "epoch", "awaited",
+                             "avoids_this_node", "via", "unusable_secret_file"})
       m.erase(name);
   }
   auto heard = members;

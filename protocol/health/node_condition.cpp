@@ -156,7 +156,9 @@ std::set<node_id> node_facts::able(const ring& ring) const {
 }
 
 std::string node_condition::why_not_ready() const {
-  return drained ? "drained" : !fault.why.empty() ? fault.why : starting ? "starting" : no_quorum;
+  if (drained || starting || !fault.why.empty())
+    return drained ? "drained" : !fault.why.empty() ? fault.why : "starting";
+  return is_left_out ? std::string{"requests wait for "} + cure_of_slow_node : no_quorum;
 }
 
 std::string node_condition::why_not_healthy() const {
@@ -252,6 +254,7 @@ node_condition assess(const ring& ring, const node_facts& facts) {
   node_condition x;
   x.starting = facts.starting;
   x.drained = facts.drained.contains(facts.self);
+  x.is_left_out = !facts.avoided_by.empty();
   x.fault = facts.fault;
 
   // Unfit peers do not lower the standing: clients of a cluster whose disks all hang have nowhere better to go.

@@ -39,7 +39,8 @@ struct node_facts {
 struct node_condition {
   bool starting = false;
   bool drained = false;
-  bool leaves = false; ///< The node is leaving the cluster, or has left it.
+  bool leaves = false;      ///< The node is leaving the cluster, or has left it.
+  bool is_left_out = false; ///< The other members find it too slow, and go on without it.
   own_fault fault;
   node_standing standing = node_standing::majority;
   std::string no_quorum;                     ///< Why the node can serve no key at all; empty: it can.

@@ -21,7 +21,7 @@ class Answer:
 
 def ask(node, method, path, body=None, **headers):
     """One request; `If_Match` is sent as If-Match."""
-    connection = http.client.HTTPConnection("127.0.0.1", node.entry["http_port"], timeout=20 * SLOWNESS)
+    connection = http.client.HTTPConnection(node.entry.get("http_host", "127.0.0.1"), node.entry["http_port"], timeout=20 * SLOWNESS)
     try:
         connection.request(method, path, body, {name.replace("_", "-"): value for name, value in headers.items() if value is not None})
         return Answer(connection.getresponse())

@@ -5,6 +5,7 @@ import unittest
 
 from harness import SLOWNESS, ClusterCase, wait_until
 from network import Network
+from test_http import ask
 from test_sloppy import explained
 
 
@@ -30,7 +31,8 @@ class SlowLinks(ClusterCase):
         """Three nodes. self.late maps the index of a node to the round trip of its links."""
         network, self.late = Network(self, 3), {}
         buckets = [{"name": "app", "db": 0, "mode": "strong"}, {"name": "plain", "db": 1}, {"name": "talk", "db": 2, "mode": "causal"}]
-        cluster = self.cluster(3, start=False, network=network, buckets=buckets, partitions=8, peers={"failover_ms": 1200})
+        cluster = self.cluster(3, start=False, network=network, buckets=buckets, partitions=8, peers={"failover_ms": 1200},
+                               each=[{"http_host": network.address(index)} for index in range(3)])
         port = cluster["n3"].entry["peer_port"]
         for here in range(3):
             for there in network.others(here):
@@ -64,6 +66,8 @@ class SlowLinks(ClusterCase):
         self.late[0] = 1.3
         self.wait(lambda: sound.sees("n1", "down") and self.serves(sound), "the node counts as down")
         self.wait(lambda: "to be quick again" in str(slow.ask("KV.READY", "app")), "the node is not ready for the strong bucket")
+        self.wait(lambda: ask(slow, "GET", "/ready").status == 503, "a load balancer sends it no clients")
+        self.wait(lambda: "n2 finds this node too slow, n3 finds" in str(slow.ask("SET", "k", "v", db=1)), "the error names the cause")
         with slow.client() as client:  # The test would time out if each request waited for its deadline.
             self.wait(lambda: all("too slow; nothing was done" in str(client.call("SET", key, "v")) for key in range(200)),
                       "the node refuses its clients")

@@ -135,16 +135,17 @@ std::string replica_set::missing_nodes(std::vector<node_id> nodes, bool has_wait
   std::string text;
   size_t count = 0;
   auto damaged = context().env->shared->condition.damaged_members();
+  auto avoided_by = context().env->shared->condition.get().slow.avoided_by;
   for (auto node : nodes) {
     const auto& x = context().peers[node];
     auto is_silent = has_waited && op_.may_ask(node) && op_.owes(op_.index_of(node));
     const auto* why = context().peers.awaited().include(node) ? "not linked yet"
-                      : !x.usable                             ? "down"
-                      : lacks_room(node)                      ? "full"
-                      : x.overloaded()                        ? "overloaded"
-                      : said_incomplete(node)                 ? (damaged.contains(node) ? "damaged" : "incomplete")
-                      : is_silent                             ? "silent"
-                                                              : nullptr;
+                      : !x.usable             ? (avoided_by.contains(node) ? "finds this node too slow" : "down")
+                      : lacks_room(node)      ? "full"
+                      : x.overloaded()        ? "overloaded"
+                      : said_incomplete(node) ? (damaged.contains(node) ? "damaged" : "incomplete")
+                      : is_silent             ? "silent"
+                                              : nullptr;
     if (why != nullptr && ++count <= named_max)
       text += fmt::format("{}{} {}", text.empty() ? "" : ", ", context().env->name_of(node), why);
   }

@@ -139,6 +139,13 @@ TEST_F(NodeCondition, ALostMajorityIsNoReasonForARestart) {
   EXPECT_TRUE(cure_mentions("force-epoch remove b c"));
 }
 
+TEST_F(NodeCondition, ANodeThatIsLeftOutAsSlowIsNotReadyAlthoughItServesABucket) {
+  facts.avoided_by = {b, c};
+  EXPECT_EQ(now().no_quorum, "");
+  EXPECT_TRUE(now().why_not_ready().contains("to be quick again"));
+  EXPECT_EQ(now().why_not_live(), "");
+}
+
 TEST_F(NodeCondition, TheFirstNodeOfANewClusterIsHealthy) {
   cluster.roles.clear();
   facts.up = {a};
