@@ -70,6 +70,8 @@ void tell_newest(const backup_point& x) {
       "the newest complete, intact backup was begun at {}, and has {}{} keys of the cluster {}{}\n",
       moment_in_words(x.begun_ms), x.has_estimates() ? "about " : "", x.keys(), harmless(x.cluster),
       x.left_out.empty() ? "" : ", without " + harmless(joined(x.left_out)));
+  if (auto exceptions = exceptions_of(x); !exceptions.empty())
+    std::cout << fmt::format("that backup is complete except for {}\n", harmless(exceptions));
 }
 
 bool is_damage(const std::string& finding) {

@@ -64,7 +64,7 @@ void bucket_saver::write_change(change&& x, std::string version) {
   auto is_gone = x.what == change::kind::gone;
   if (x.key == importer::marker_key)
     has_found_import_ = !is_gone;
-  if (!order_.has_pages || !is_page_name(x.key))
+  if (!(order_.has_pages && is_page_name(x.key)) && !(is_gone && is_staged_key(x.key)))
     ++(is_gone ? gone_ : changed_);
   saved_key line{x.key, is_gone ? "" : std::move(version), {}};
   for (auto& value : x.values)

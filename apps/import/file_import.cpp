@@ -6,6 +6,7 @@
 #include "apps/import/survey.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
+#include "apps/transfer/staged_collection.hpp"
 #include "base/counted_noun.hpp"
 
 namespace crema::cli::importer {
@@ -25,10 +26,9 @@ result<void> begin_anew(batch_writer& writer, bool has_tombstone) {
 /// An interrupted run may have left the temporary keys of staged_collection.hpp. With --merge they could belong to
 /// another program, and are left to expire.
 result<void> delete_staged_keys(batch_writer& writer) {
-  auto is_staged = [](const std::string& key) { return key.starts_with("crema:partial:{"); };
   for (const auto* bucket : writer.claimed())
     if (bucket->strong && !writer.target().has_transactions(*bucket) && !writer.options().merge)
-      CREMA_CHECK(writer.delete_keys(*bucket, is_staged));
+      CREMA_CHECK(writer.delete_keys(*bucket, is_staged_key));
   return {};
 }
 

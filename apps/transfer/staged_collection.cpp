@@ -13,6 +13,7 @@ namespace crema::cli {
 
 namespace {
 
+constexpr std::string_view staged_prefix = "crema:partial:{";
 constexpr const char* staging_lifetime_ms = "3600000"; // Each step renews it.
 
 /// Not every key can be a hash tag, so the tag is the first number that has the same slot.
@@ -26,7 +27,7 @@ std::string temporary_key_for(const std::string& key, const std::string& suffix)
       }
     return by_slot;
   }();
-  return fmt::format("crema:partial:{{{}}}:{}", tags[protocol::slot_of(key)], suffix);
+  return fmt::format("{}{}}}:{}", staged_prefix, tags[protocol::slot_of(key)], suffix);
 }
 
 std::string random_suffix() {
@@ -37,6 +38,8 @@ std::string random_suffix() {
 std::string suffix_of(const std::string& key) { return fmt::format("{:016x}", std::hash<std::string>{}(key)); }
 
 } // namespace
+
+bool is_staged_key(std::string_view key) { return key.starts_with(staged_prefix); }
 
 result<void> check_transaction(const std::vector<resp_reply>& replies) {
   for (const auto* list : {&replies, &replies.back().elements})

@@ -15,12 +15,16 @@
 #include "apps/transfer/pipeline.hpp"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace crema::cli {
 
 /// The first error among the replies to MULTI, its commands and EXEC, or inside the reply to EXEC.
 result<void> check_transaction(const std::vector<resp_reply>& replies);
+
+/// True for the temporary keys of staged_collection.
+bool is_staged_key(std::string_view key);
 
 class staged_collection {
 public:

@@ -90,6 +90,7 @@ class StaleNodes(CoverageCase):
         wait_until(lambda: "n3 is unfit" in n1.ctl("status").stdout, SETTLES, "the disk is found to hang")
         self.assertEqual(self.backup([n1])["keys"], 240)
         self.assertIn("complete except for the last writes of n3", self.tool([n1], "backup", "saved", "--list").stdout)
+        self.assertIn("that backup is complete except for the last writes of n3", self.tool([n1], "backup", "saved", "--check").stdout)
         self.assertEqual(self.dumped([n3, n1])[0], {x["name"]: named("before") | named("after") for x in buckets})
 
     def test_a_node_that_is_cut_off_and_returns(self):
@@ -261,6 +262,18 @@ class Restarts(CoverageCase):
         wait_until(has_begun_again_five_times, 2 * SETTLES, "five tries have failed", 0.1)
         self.assertGreaterEqual(told.count(b"is read again"), 5, told)
         self.assertEqual(backup.wait(2 * SETTLES), 0)
+
+
+class AfterARestore(CoverageCase):
+    def test_its_temporary_keys_do_not_count_as_gone(self):
+        node = self.cluster(1, buckets=[{"name": "shop", "db": 0, "mode": "strong", "n": 1, "keep_changes_s": 600}], partitions=8)["n1"]
+        self.assertEqual(node.ask("RPUSH", "queue", *range(5000)), 5000)
+        self.backup([node])
+        self.assertEqual(node.ask("FLUSHDB"), "OK")
+        self.backup([node])
+        self.tool([node], "restore", "saved", "--at", 1, "--missing")
+        told = self.backup([node])
+        self.assertEqual((told["keys"], told["changed"], told["gone"]), (1, 1, 0))
 
 
 class Vacated(CoverageCase):
