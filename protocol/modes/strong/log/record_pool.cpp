@@ -124,7 +124,8 @@ bool record_pool::is_flushing() const {
 void record_pool::give_up(const std::string& why) {
   stage_ = stage::stuck;
   replica_.tally.damage = "it waits for an operator, because the records that are left cannot be served: " + why +
-                          ". Each replica has lost " + keys_in_words(replica_.copy.lost());
+                          ". It has lost, and cannot safely take from another replica, " +
+                          keys_in_words(replica_.copy.lost());
 }
 
 void record_pool::on_fruitless_fetch(node_id from, std::optional<position> common, const send_fn& send) {
