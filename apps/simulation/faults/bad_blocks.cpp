@@ -129,6 +129,22 @@ private:
     return found->second;
   }
 
+  /// Lost log entries of a leaderless vnode count as trimmed, so has_other_copy() has to hold for them too. Otherwise
+  /// a write is gone without a trace, and the repair can only report the range (docs/internals/damage.md).
+  bool takes_last_trace(const stored_vnode& x, const protocol::bucket& bucket, const protocol::dot_range& gap) {
+    protocol::dot_clock elsewhere;
+    for (auto id : w_.newest_ring().owners_of(x.id.partition, bucket))
+      if (auto other = w_.index_of(id); other != node_ && how_.is_safe(other))
+        elsewhere.join(value_or(disk_of(other).clocks, x.id, {}));
+    auto is_lost = [this](const std::string& key) { return lost_.data.contains(key); };
+    auto takes = false;
+    auto scanned = store_->scan_log(x.place, {gap}, [&](const dot& write, std::string_view entry) {
+      takes = !elsewhere.contains(write) && any_of(storage::keys_named_in(x.place, entry), is_lost);
+      return !takes;
+    });
+    return takes || !scanned.ok();
+  }
+
   /// The saved clock of a leaderless vnode covers the lost entries.
   void lose_log_entries(const stored_vnode& x, const protocol::bucket& bucket) {
     auto ranges = x.clock.ranges();
@@ -137,6 +153,8 @@ private:
     auto gap = ranges[random_.below(ranges.size())];
     gap.first = random_.between(gap.first, gap.last);
     gap.last = random_.between(gap.first, gap.last);
+    if (!bucket.has_primaries() && takes_last_trace(x, bucket, gap))
+      return;
     lost_.log.add(storage::log_key(x.place, {gap.replica, gap.first}),
                   storage::log_key(x.place, {gap.replica, gap.last}) + '\0');
     erasures_->trim_log(x.place, gap);
