@@ -17,6 +17,7 @@ using prometheus::MetricType;
 /// Those "counters" that go down as well. All others count what has happened since the start.
 bool is_gauge(std::string_view name) {
   constexpr std::string_view gauges[] = {"agreement_blocked",
+                                         "agreement_without_vote",
                                          "strong_partitions_with_waiters",
                                          "cache_bytes",
                                          "dots_behind",

@@ -192,6 +192,7 @@ std::map<std::string, uint64_t> counters_of(const ring_manager_state& st) {
   std::map<std::string, uint64_t> result{
       {"epoch", ring.epoch},
       {"agreement_blocked", st.directories.majority_unnamed ? 1 : 0},
+      {"agreement_without_vote", st.agreed->may_vote() ? 0 : 1},
       {"members_vacated",
        std::count_if(ring.members.begin(), ring.members.end(), [](const auto& m) { return m.is_vacated(); })},
       {"vacating_blocked", st.vacating.is_blocked ? 1 : 0},

@@ -303,6 +303,12 @@ class Cluster:
             wait_until(lambda x=node: x.status()["counters"]["vnodes_incomplete"] == 0, 3 * START_DEADLINE, f"{node.name} is complete")
         return self
 
+    def wait_voting(self):
+        """A member that is killed before it has confirmed the directories of the others leaves them without a vote."""
+        for node in self.running():
+            wait_until(lambda x=node: not x.status()["counters"].get("agreement_without_vote"), START_DEADLINE, f"{node.name} may vote")
+        return self
+
     def wait_down(self, name, seconds, by=None):
         """Every other running node sees `name` as not up."""
         deadline = time.monotonic() + seconds
@@ -358,7 +364,7 @@ class ClusterCase(unittest.TestCase):
             options["peers"] = {"failover_ms": 1700, **options.get("peers", {})}
         cluster = Cluster(size, **options)
         self.clusters.append(cluster)
-        return cluster.start().wait_complete() if start else cluster
+        return cluster.start().wait_complete().wait_voting() if start else cluster
 
     def directory(self):
         path = pathlib.Path(tempfile.mkdtemp(prefix="crema-test-"))

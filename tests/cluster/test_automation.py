@@ -81,7 +81,9 @@ class Apply(ClusterCase):
         cluster["n3"].kill()
         cluster.wait_down("n3", SOON)
         (cluster.directory / "users.acl").write_text("user ann on >secret ~* +@all\n")
-        self.assertEqual(json.loads(n1.ctl("acl", cluster.directory / "users.acl", "--json").stdout)["not_known_to"], ["n3"])
+        done = n1.ctl("acl", cluster.directory / "users.acl", "--json")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(json.loads(done.stdout)["not_known_to"], ["n3"])
 
     def test_a_dead_member_needs_force(self):
         cluster = self.cluster(buckets=[{"name": "default", "n": 2}])
