@@ -146,6 +146,9 @@ void lease_keeper::take_over(node_id silent, lease_instant now) {
   });
   for (auto voter : voters) {
     auto roles = protocol::roles_without(*ring_, silent, {voter});
+    if (voter == env_->self)
+      for (auto partition : env_->shared->leases.unable_to_lead())
+        roles.erase(partition);
     if (roles.empty())
       continue;
     if (std::exchange(told_in_[silent], ring_->epoch) != ring_->epoch)

@@ -42,6 +42,8 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   counters["disk_sync_ms"] = static_cast<uint64_t>(in_ms(st.env->shared->leases.sync_times_of(st.env->self).recent));
   auto is_up = who_takes_requests(st);
   auto able = st.facts.able(*st.ring);
+  auto sound = able;
+  std::erase_if(sound, [&st](node_id x) { return st.facts.damaged.contains(x); });
   auto list = nlohmann::json::array();
   for (const auto& b : st.ring->buckets) {
     if (!b.has_primaries())
@@ -65,7 +67,7 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
                     {"not_in_sync", lagging},
                     {"read_only", protocol::ranges(found.read_only)},
                     {"waits_for", cure}});
-    if (!found.without_quorum.empty() && protocol::serves_all_after_failover(*st.ring, b, able))
+    if (!found.without_quorum.empty() && protocol::serves_all_after_failover(*st.ring, b, sound))
       list.back()["fails_over"] = true;
   }
   return list;

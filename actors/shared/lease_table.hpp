@@ -82,6 +82,19 @@ public:
       leaving_.erase(node);
   }
 
+  /// This node does not offer to take over a partition while it is unable to lead it.
+  void set_unable_to_lead(vnode_id partition, bool is_unable) {
+    std::lock_guard lock{mutex_};
+    if (is_unable)
+      unable_to_lead_.insert(partition);
+    else
+      unable_to_lead_.erase(partition);
+  }
+  std::set<vnode_id> unable_to_lead() const {
+    std::lock_guard lock{mutex_};
+    return unable_to_lead_;
+  }
+
   /// A replica waits for the disk from then on, and no more.
   void begin_sync(lease_instant since) {
     std::lock_guard lock{mutex_};
@@ -139,6 +152,7 @@ private:
   std::chrono::nanoseconds last_sync_time_ = std::chrono::nanoseconds::max(); // Unknown at first.
   std::map<node_id, protocol::sync_times> sync_times_; // Disk sync latencies that peers have reported.
   std::set<node_id> leaving_;
+  std::set<vnode_id> unable_to_lead_;
   std::optional<protocol::strong::node_leases> leases_;
 };
 

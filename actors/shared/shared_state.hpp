@@ -37,7 +37,7 @@ struct removal_counts {
 struct shared_state {
   // A message could be stale.
 
-  /// Writers: the gossiper (leases), replicas (adopted epochs, disk syncs).
+  /// Writers: the gossiper (leases), replicas (adopted epochs, disk syncs, copies that cannot lead).
   /// Readers: the writers, coordinators, the ring manager, the root.
   /// A primary checks its leases before each answer, and a lease must never outrun the epoch of any replica.
   lease_table leases;

@@ -120,6 +120,18 @@ bool depends_on_damaged_nodes(const ring& ring, const bucket& bucket, const node
   });
 }
 
+/// The primaries that are down while all their backups in sync are down or damaged. Such a backup may be unable to
+/// lead.
+std::vector<std::string> primaries_without_sound_backup(const ring& ring, const bucket& bucket,
+                                                        const node_facts& facts) {
+  auto is_sound = [&facts](node_id x) { return facts.up.contains(x) && !facts.damaged.contains(x); };
+  std::set<std::string> names;
+  for (const auto& [vnode, x] : ring.roles)
+    if (vnode.bucket == bucket.id && !facts.up.contains(x.primary) && none_of(x.in_sync, is_sound))
+      names.insert(ring.find(x.primary)->name);
+  return {names.begin(), names.end()};
+}
+
 std::string outage_by_damage(const ring& ring, const node_facts& facts) {
   for (const auto& b : ring.buckets)
     if (depends_on_damaged_nodes(ring, b, facts))
@@ -156,8 +168,12 @@ std::set<node_id> node_facts::able(const ring& ring) const {
 }
 
 std::string node_condition::why_not_ready() const {
-  if (drained || starting || !fault.why.empty())
-    return drained ? "drained" : !fault.why.empty() ? fault.why : "starting";
+  if (drained)
+    return "drained";
+  if (!fault.why.empty())
+    return fault.why;
+  if (starting)
+    return "starting";
   return is_left_out ? std::string{"requests wait for "} + cure_of_slow_node : no_quorum;
 }
 
@@ -178,6 +194,9 @@ std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_fa
   if (!facts.avoided_by.empty())
     return cure_of_slow_node;
   auto cure = cure_of(ring, bucket, condition_of(ring, bucket, is_one_of(facts.up)));
+  if (cure.empty() && !facts.damaged.empty())
+    if (auto awaited = primaries_without_sound_backup(ring, bucket, facts); !awaited.empty())
+      cure = start_or_remove(ring, awaited);
   if (!cure.empty() && depends_on_damaged_nodes(ring, bucket, facts))
     cure = "the keys that its replicas in sync have lost to damage (see incidents); " + cure;
   else

@@ -36,6 +36,11 @@ struct held_partition {
     if (partition->settings().budget.bytes != 0)
       report_size(env, false);
   }
+  /// Tells the gossiper whether it may offer this copy in a failover.
+  void report_fitness(const node_env& env) {
+    if (auto now = partition->copy().cannot_check_lost_records(); std::exchange(is_unable_to_lead, now) != now)
+      env.shared.write().leases.set_unable_to_lead(id, now);
+  }
   protocol::strong::log_leader::send_fn sender(shard_context context) const {
     return [context, this](node_id to, const protocol::strong::log_message& m) {
       if (!store.has_failed())
@@ -47,11 +52,12 @@ struct held_partition {
   strong_store store;
   std::optional<protocol::strong::partition> partition;
   protocol::strong::tick_schedule::entry ticks;
-  bool busy = false;        ///< It is in held_partitions::busy.
-  bool in_round = false;    ///< It has written in the last round.
-  bool has_waiters = false; ///< It is counted as a partition with blocked clients.
-  bool has_chores = false;  ///< It waits for a step of its chores.
-  bool on_disk = false;     ///< Its record has been synced at least once.
+  bool busy = false;              ///< It is in held_partitions::busy.
+  bool in_round = false;          ///< It has written in the last round.
+  bool has_waiters = false;       ///< It is counted as a partition with blocked clients.
+  bool has_chores = false;        ///< It waits for a step of its chores.
+  bool on_disk = false;           ///< Its record has been synced at least once.
+  bool is_unable_to_lead = false; ///< As last reported.
 };
 
 struct held_partitions {

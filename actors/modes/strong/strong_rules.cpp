@@ -101,6 +101,7 @@ void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const
     x.partition->take_losses(record.losses);
   if (is_salvaged)
     x.partition->note_repair();
+  x.report_fitness(context_.env());
 }
 
 /// The use tables are not worth the reserve of a full disk.
@@ -137,6 +138,7 @@ void strong_rules::on_ring() {
     held_.busy.erase(std::remove(held_.busy.begin(), held_.busy.end(), x->second.get()), held_.busy.end());
     with_waiters_ -= x->second->has_waiters ? 1 : 0;
     x->second->store.drop();
+    context_.env().shared.write().leases.set_unable_to_lead(x->first, false);
     held_.by_id.erase(x->first);
     held_.ticks.remove(x->first, x->second->ticks);
     return held_.all.erase(x);
@@ -341,6 +343,7 @@ void strong_rules::answer(const answer_fn& answer) {
       if (counted.wants_format[format.id])
         context_.env().shared.write().formats.at(format.id).wanted = true;
     note_chores(*x);
+    x->report_fitness(context_.env());
     if (!counted.damage.empty()) {
       ++damage_findings_;
       context_.env().log->error("partition {} of bucket {}: {}", x->id.partition, x->id.bucket, counted.damage);

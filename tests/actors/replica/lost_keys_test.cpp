@@ -399,6 +399,44 @@ TEST_P(LostLeaderlessKeys, AnEmptyDiskIsNoLastResort) {
 
 INSTANTIATE_TEST_SUITE_P(BothRules, LostLeaderlessKeys, testing::Values(registers, carts));
 
+class LostKeysAndLog : public LostKeys {
+protected:
+  /// Leaves one backup in sync, kills the primary, and takes keys and the whole log from that backup.
+  LostKeysAndLog() {
+    auto ring = protocol::decode_ring(load_ring_record(*storage::open_memory(c.nodes[0].disk)).record->value).value();
+    primary = static_cast<size_t>(ring.roles.lower_bound({shop, 0})->second.primary);
+    backup = (primary + 1) % 3;
+    outdated = (primary + 2) % 3;
+    c.kill(outdated);
+    c.run_for(3s);
+    EXPECT_TRUE(write(primary, key(keys)));
+    c.kill(primary);
+    lose(backup, 5, 20, keys + 1);
+    const key_ranges everything{"", std::string(16, '\xff')};
+    EXPECT_TRUE(storage::note_losses(*storage::open_memory(c.nodes[backup].disk), {{}, everything, {}}));
+    start({backup, outdated});
+  }
+
+  size_t primary = 0, backup = 0, outdated = 0;
+};
+
+TEST_P(LostKeysAndLog, TheBackupWaitsForItsPrimary) {
+  EXPECT_EQ(read(backup, key(0)), "error");
+  start({primary});
+  expect_whole({0, 1, 2}, keys + 1);
+}
+
+TEST_P(LostKeysAndLog, TheBackupTakesOverOnceItIsRepaired) {
+  start({primary});
+  c.kill(outdated);
+  c.run_for(5s);
+  c.kill(primary);
+  start({outdated});
+  expect_whole({backup, outdated}, keys + 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Strong, LostKeysAndLog, testing::Values(shop));
+
 class LostConvergentKeys : public LostKeys {};
 
 TEST_P(LostConvergentKeys, BesideALargeKeyOnlyAnOperatorAcceptsThePooledKeys) {

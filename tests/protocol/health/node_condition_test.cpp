@@ -79,6 +79,15 @@ TEST_F(NodeCondition, DamageIsNamedIfNoOtherReplicaIsInSync) {
   EXPECT_NE(now().why_not_healthy().find("damage"), std::string::npos);
 }
 
+TEST_F(NodeCondition, APrimaryIsAwaitedIfItsOnlyBackupIsDamaged) {
+  for (auto& [vnode, roles] : cluster.roles)
+    roles.in_sync = {roles.primary = c, b};
+  facts.up = {a, b};
+  EXPECT_EQ(cure_of_bucket(cluster, cluster.buckets[1], facts), "");
+  facts.damaged = {b};
+  EXPECT_EQ(cure_of_bucket(cluster, cluster.buckets[1], facts), start_or_remove(cluster, {"c"}));
+}
+
 TEST_F(NodeCondition, MembersThatStayOutBecauseOfDamageAreNamedAsSuch) {
   facts.up = {a};
   facts.down = {{b, "no link"}, {c, "no link"}};

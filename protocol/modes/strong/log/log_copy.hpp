@@ -35,6 +35,9 @@ public:
   bool has_whole_log() const { return stage_ == stage::whole; }
   /// The points of the records that damage has taken (lost_records.hpp).
   const key_ranges& lost() const { return lost_; }
+  /// True if records are lost, and no log is left to check those of another replica. As a primary, such a copy could
+  /// only wait for an operator.
+  bool cannot_check_lost_records() const { return stage_ == stage::empty && !lost_.empty(); }
   /// To be called at the start. Begins to count a copy that has lost records, so that its catch-up can be checked.
   void take_losses(const vnode_losses& losses, size_t records_max = SIZE_MAX);
   bool is_counting() const { return first_count_.has_value(); }
