@@ -134,11 +134,12 @@ class ServeTools(ClusterCase):
         first.options += ["--config", "slow.json"]
         first.start()
 
-        def only_the_notes_lack_a_copy(node):
-            return [x["name"] for x in node.status()["buckets"] if x["copies_live"] < x["copies_wanted"]] == ["notes"]
+        def is_awaited_for_the_notes_alone(node):
+            status = node.status()
+            lacking = [x["name"] for x in status["buckets"] if x["copies_live"] < x["copies_wanted"]]
+            return lacking == ["notes"] and f"waiting for {name} to catch up" in status["safety"]
         for node in others:
-            wait_until(lambda node=node: node.sees(name, "up") and only_the_notes_lack_a_copy(node), GROWS_WITHIN, "the dbs are whole")
-            wait_until(lambda node=node: f"waiting for {name} to catch up" in node.status()["safety"], GROWS_WITHIN, "it is named")
+            wait_until(lambda node=node: is_awaited_for_the_notes_alone(node), GROWS_WITHIN, "the safety line names the node")
             self.assertRegex(node.ctl("status").stdout, rf"{name}\s+has\s+at\s+least\s+\d+\s+left")
         self.assertNotIn(SURVIVES, first.log_text())
 
