@@ -44,9 +44,10 @@ void relay::on_heartbeat(const heartbeat& h) {
   auto& from = peers_.at(h.from);
   from.time = h.time;
   if (from.older_links != h.older_links) {
-    auto before = std::exchange(from.older_links, h.older_links);
+    auto before = from;
+    from.older_links = h.older_links;
     for (const auto& [node, via] : routes_.routes())
-      if (via == h.from && value_or(before, node, from.version) != value_or(from.older_links, node, from.version))
+      if (via == h.from && before.version_towards(node) != from.version_towards(node))
         tell_route(node, via);
   }
   if (from.reaches != h.reaches) {
@@ -83,14 +84,17 @@ void relay::update_routes() {
   tell_gateway();
 }
 
+uint16_t relay::peer::version_towards(node_id node) const {
+  return version < heartbeat::first_with_older_links ? first_with_relays
+                                                     : std::min(version, value_or(older_links, node, version));
+}
+
 void relay::tell_route(node_id node, std::optional<node_id> via) {
   peer_route route{node, via, {}};
   if (via) {
     const auto& by = peers_.at(*via);
     route.relay = by.handles.gossiper;
-    route.version = by.version < heartbeat::first_with_older_links
-                        ? first_with_relays
-                        : std::min(by.version, value_or(by.older_links, node, by.version));
+    route.version = by.version_towards(node);
   }
   for (const auto& listener : listeners_)
     self_.send(listener, route);

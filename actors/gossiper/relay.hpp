@@ -59,6 +59,9 @@ private:
     size_t reached = 0;             // The number of nodes in `reaches`.
     bool reaches_self = false;
     std::map<node_id, uint16_t> older_links{}; // As in its last heartbeat.
+
+    /// The message version of a route to `node` through this peer.
+    uint16_t version_towards(node_id node) const;
   };
   /// Coordinators number their requests independently, so operations get new numbers here.
   struct forwarded_batch {

@@ -41,6 +41,11 @@ public:
     std::lock_guard lock{mutex_};
     return entries_.fault;
   }
+  /// The peers that leave this node out as too slow.
+  std::set<node_id> avoided_by() const {
+    std::lock_guard lock{mutex_};
+    return entries_.slow.avoided_by;
+  }
   /// @param bytes piece_queue::take_backlog_bytes() of a queue for this peer.
   void count_backlog(node_id peer, uint64_t bytes) {
     if (bytes > 0)

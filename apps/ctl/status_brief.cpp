@@ -18,6 +18,14 @@ using nlohmann::json;
 
 constexpr uint64_t usual_lag_ms = 2000;
 
+json only(const json& fields, std::initializer_list<const char*> names) {
+  auto row = json::object();
+  for (const char* name : names)
+    if (fields.contains(name))
+      row[name] = fields[name];
+  return row;
+}
+
 /// The verdict has the causes. Some columns say something only if the members differ in them.
 json brief_members(std::vector<json> members) {
   for (auto& m : members) {
@@ -30,10 +38,8 @@ json brief_members(std::vector<json> members) {
       m["primaries"] = 0;
     if (m.contains("slow"))
       m["state"] = text_in(m, "state") + ", slow";
-    for (const char* name : {"host", "resp_port", "peer_port", "disk", "slow", "slow_ms", "why", "down_ms", "unfit",
-                             "unfit_ms", "slow_peers", "slow_sync_ms", "slow_disk_ms", "epoch", "awaited",
-                             "avoids_this_node", "via", "unusable_secret_file"})
-      m.erase(name);
+    m = only(m, {"name", "state", "zone", "weight", "bytes", "share", "address", "partitions", "primaries",
+                 "copies_to_fill", "drained", "vacated", "vacating", "release", "message_version"});
   }
   auto heard = members;
   std::erase_if(heard,
@@ -58,10 +64,7 @@ bool lags(const json& peer) {
 
 /// `crema ctl bucket list` has all settings.
 json brief_bucket(const json& b) {
-  json row;
-  for (const char* name : {"name", "db", "mode", "keys", "bytes", "requests/s", "primary", "live_copies"})
-    if (b.contains(name))
-      row[name] = b[name];
+  auto row = only(b, {"name", "db", "mode", "keys", "bytes", "requests/s", "primary", "live_copies"});
   if (b.contains("maxmemory") || b.contains("maxmemory_policy"))
     row["maxmemory"] = text_in(b, "maxmemory") + " " + text_in(b, "maxmemory_policy");
   row["rules"] = text_in(b, "mode") != "strong"

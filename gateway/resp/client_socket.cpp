@@ -266,9 +266,9 @@ void client_socket::drop_input(std::string_view error) {
 }
 
 void client_socket::watch_for_deadlock() {
-  if (closed_ || eof_ || closing() || paused() || !awaited_.out || input_.size() - used_ < kept_max || wants_input())
+  if (closed_ || eof_ || paused() || !is_logged_in() || !awaited_.out || may_read())
     return;
-  if (std::chrono::microseconds{env().steady_us() - std::max(read_at_us_, written_at_us_)} < deadlock_after)
+  if (std::chrono::microseconds{quiet_us(env().steady_us())} < deadlock_after)
     return after(std::chrono::seconds{1}, &client_socket::pump);
   drop_input(fmt::format("BUSY {} MiB of commands have waited for {} s until their replies are read, and were not run; "
                          "read replies while you send, or send smaller pipelines",
@@ -380,8 +380,7 @@ bool client_socket::is_gone() const {
 
 uint64_t client_socket::idle_us() {
   auto waits = !nothing_in_flight() || blocked() || client().is_listening() || (!input_.empty() && !env().ready());
-  auto now_us = home_.stats().now_us;
-  return waits ? 0 : now_us - std::min(now_us, std::max(read_at_us_, written_at_us_));
+  return waits ? 0 : quiet_us(home_.stats().now_us);
 }
 
 bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.poller().has(*this); }

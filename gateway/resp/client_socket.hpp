@@ -70,6 +70,8 @@ private:
   /// A client that sends more than may_keep() allows before it reads a reply gets an error, instead of waiting for
   /// ever.
   void watch_for_deadlock();
+  /// The time since the last read or write.
+  uint64_t quiet_us(uint64_t now_us) const { return now_us - std::min(now_us, std::max(read_at_us_, written_at_us_)); }
   void look_at_backlog();
   void measure_backlog();
   bool may_read() const { return !eof_ && (wants_input() || may_keep()); }

@@ -135,7 +135,7 @@ std::string replica_set::missing_nodes(std::vector<node_id> nodes, bool has_wait
   std::string text;
   size_t count = 0;
   auto damaged = context().env->shared->condition.damaged_members();
-  auto avoided_by = context().env->shared->condition.get().slow.avoided_by;
+  auto avoided_by = context().env->shared->condition.avoided_by();
   for (auto node : nodes) {
     const auto& x = context().peers[node];
     auto is_silent = has_waited && op_.may_ask(node) && op_.owes(op_.index_of(node));

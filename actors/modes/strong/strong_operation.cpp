@@ -184,7 +184,7 @@ bool strong_operation::would_wait_in_vain() const {
     return false;
   const auto& env = *context_.env;
   auto holds_up_stop = request.needs_outcome && env.shared->awaited.locked()->note(false, env.own_time()).stops;
-  return holds_up_stop || !env.shared->condition.get().slow.avoided_by.empty();
+  return holds_up_stop || !env.shared->condition.avoided_by().empty();
 }
 
 bool strong_operation::needs_partition_in_lasting_outage() const {
