@@ -63,13 +63,21 @@ void check_service_beside(world& w, const slowness& how, const slow_load& load) 
   for (const auto& b : w.newest_ring().buckets)
     if (survives_a_death(b, others.size() + 1))
       buckets.push_back(b);
-  auto promised_from = w.now() + std::chrono::seconds{10}, until = w.now() + load.lasts;
+  constexpr std::chrono::seconds left_out_within{10};
+  auto promised_from = std::make_shared<sim_time>(w.now() + left_out_within);
+  auto until = w.now() + load.lasts;
   auto cure = slow_down(w, how, [&w, node = how.node](sim_time time) { w.pause(node, time); });
+  auto keeps_up = how.by == slowness::cause::bandwidth; // A narrow link is slow only once it has too much to carry.
   while (!buckets.empty() && w.now() < until && w.run_until(w.now() + load.pause)) {
+    if (keeps_up && w.backlog_of(how.node) > std::chrono::milliseconds{500}) {
+      keeps_up = false;
+      *promised_from = w.now() + left_out_within;
+      until = w.now() + load.lasts;
+    }
     const auto& b = buckets[w.random().below(buckets.size())];
     auto node = others[w.random().below(others.size())];
-    auto fail = [&w, how, node, name = b.name, must_succeed = w.now() >= promised_from](const std::string& why) {
-      if (must_succeed)
+    auto fail = [&w, how, node, name = b.name, sent = w.now(), promised_from](const std::string& why) {
+      if (sent >= *promised_from)
         w.report({"serves beside a slow node", fmt::format("{}; {} at n{}: {}", how.in_words(), name, node + 1, why),
                   w.now()});
     };
@@ -77,7 +85,7 @@ void check_service_beside(world& w, const slowness& how, const slow_load& load) 
   }
   if (!w.await_answers())
     return;
-  if (auto rejoins = most_rejoins(w, how.node, promised_from); rejoins > 2)
+  if (auto rejoins = most_rejoins(w, how.node, *promised_from); rejoins > 2)
     return w.report({"roles do not flap", fmt::format("{}, and rejoined {} times", how.in_words(), rejoins), w.now()});
   cure();
   auto is_back = [&w] { return unhealthy_partition(w).empty(); };

@@ -81,6 +81,8 @@ public:
   void slow_link(size_t from, size_t to, std::chrono::milliseconds extra) { link(from, to).extra = extra; }
   /// A delay that no healing ends.
   void set_distance(size_t from, size_t to, sim_time delay) { link(from, to).distance = delay; }
+  /// How long the link needs for what has been sent.
+  sim_time backlog(size_t from, size_t to) { return std::max(link(from, to).busy_until - host_.now(), sim_time{}); }
   void narrow_link(size_t from, size_t to, uint64_t bytes_per_s) { link(from, to).bytes_per_s = bytes_per_s; }
   /// The batches of one lane are held up for so long, or lost, while all else goes on.
   void stall_lane(size_t from, size_t to, size_t lane, sim_time duration, bool lost);

@@ -253,6 +253,13 @@ void world::narrow_link(size_t from, size_t to, uint64_t bytes_per_s) {
   impl_->note(fmt::format("{} -> {} is limited to {} bytes/s", impl_->name(from), impl_->name(to), bytes_per_s));
   impl_->net.narrow_link(from, to, bytes_per_s);
 }
+sim_time world::backlog_of(size_t node) const {
+  sim_time longest{};
+  for (size_t other = 0; other < nodes(); ++other)
+    if (other != node)
+      longest = std::max({longest, impl_->net.backlog(node, other), impl_->net.backlog(other, node)});
+  return longest;
+}
 void world::jump_clock(size_t node, std::chrono::milliseconds by) {
   impl_->note(fmt::format("clock of {} jumps by {} ms", impl_->name(node), by.count()));
   impl_->nodes[node].wall_offset_micros += by.count() * 1000;

@@ -194,6 +194,8 @@ public:
   void slow_link(size_t from, size_t to, std::chrono::milliseconds extra);
   /// Limits the bandwidth from `from` to `to`; zero ends the limit.
   void narrow_link(size_t from, size_t to, uint64_t bytes_per_s);
+  /// The longest time that a link to or from the node needs for what has been sent.
+  sim_time backlog_of(size_t node) const;
   /// The wall clock of a node jumps; it may go back.
   void jump_clock(size_t node, std::chrono::milliseconds by);
   /// The wall clock of a node runs fast (positive) or slow from now on, in parts per million.
