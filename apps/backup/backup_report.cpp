@@ -197,8 +197,10 @@ int report_backups(const backup_options& options) {
   auto intact = std::find_if(found.rbegin(), found.rend(), [&backups](const auto& x) {
     return x.second.empty() && !backups.find(x.first)->is_partial();
   });
-  if (options.check && !options.json && !options.quiet && intact != found.rend())
+  if (auto tells = options.check && !options.json && !options.quiet; tells && intact != found.rend())
     tell_newest(*backups.find(intact->first));
+  else if (tells && !found.empty())
+    std::cout << "no backup that was checked is both complete and intact\n";
   if (options.json)
     print_json({{"backups", std::move(all)}}, errors);
   else if (options.list && is_open)
