@@ -100,6 +100,7 @@ void lease_keeper::on_unlinked(node_id node) {
 bool lease_keeper::on_time() {
   runs_ = !ring_->roles.empty();
   auto now = env_->own_time();
+  env_->shared.write().leases.on_awake(now, runs_ ? std::optional<lease_instant>{now + interval()} : std::nullopt);
   steps_aside_ = env_->shared->condition.fault().steps_aside;
   auto hangs = now > env_->shared->leases.oldest_sync().value_or(now) + protocol::strong::lease_times::sync_max;
   if (!std::exchange(disk_hangs_, hangs) && hangs)

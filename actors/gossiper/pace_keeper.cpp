@@ -91,8 +91,9 @@ void pace_keeper::tell_verdicts(const std::map<node_id, verdict>& before, monoto
   auto report = protocol::report_slow_peers(*ring_, env_->self, judge_, verdicts_, times_, now);
   protocol::slow_report last;
   // A tolerated lag has its own beginning. Probation continues the slowness before it.
+  auto is_tolerated = [](const verdict& x) { return x.pace == peer_pace::quick && !x.keeps_pausing; };
   auto has_same_verdict = [&](node_id x) {
-    return (value_or(before, x, verdict{}).pace == peer_pace::quick) == (verdict_on(x).pace == peer_pace::quick);
+    return is_tolerated(value_or(before, x, verdict{})) == is_tolerated(verdict_on(x));
   };
   env_->shared.write().condition.change([&](auto& board) {
     for (const auto& [node, cause] : report.members)

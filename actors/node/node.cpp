@@ -153,7 +153,7 @@ void unlink_peer(node_self self, const peer_unlinked& x) {
   auto& p = peer_of(self, x.node);
   self->state.begins = false;
   set_up(self, p, false);
-  if (p.why.starts_with("too slow")) // It has been shown as slow until now.
+  if (p.why.contains("too slow")) // Either node has left the other out until now, and both were running.
     p.down_since = now(self);
   p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since, p.via};
   tell(self, self->state.link_listeners(), x);

@@ -18,6 +18,7 @@ protocol::node_facts facts_of(const node_state& st) {
   facts.fault = std::move(board.fault);
   facts.directories = std::move(board.directories);
   facts.avoided_by = std::move(board.slow.avoided_by);
+  facts.pausing = std::move(board.slow.pausing);
   facts.has_slow_links = !board.slow.links.empty();
   facts.exhausted = st.env->shared->disks.exhausted_members();
   facts.damaged = st.env->shared->condition.damaged_members();

@@ -149,7 +149,7 @@ void check_vitals(node_self self) {
   if (fault == board.fault && board.directories == st.facts.directories &&
       st.env->shared->condition.damaged_members() == st.facts.damaged &&
       st.env->shared->disks.exhausted_members() == st.facts.exhausted && board.slow.avoided_by == st.facts.avoided_by &&
-      board.slow.links.empty() != st.facts.has_slow_links)
+      board.slow.pausing == st.facts.pausing && board.slow.links.empty() != st.facts.has_slow_links)
     return;
   st.env->shared.write().condition.change([&fault](auto& x) { x.fault = fault; });
   update_condition(self);

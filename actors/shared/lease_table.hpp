@@ -110,6 +110,10 @@ public:
     std::lock_guard lock{mutex_};
     return last_sync_time_;
   }
+  void on_awake(lease_instant now, std::optional<lease_instant> next) {
+    std::lock_guard lock{mutex_};
+    pace_.on_awake(now, next);
+  }
   bool probe_is_due(lease_instant now) {
     std::lock_guard lock{mutex_};
     return pace_.probe_is_due(now);

@@ -174,7 +174,7 @@ std::string node_condition::why_not_ready() const {
     return fault.why;
   if (starting)
     return "starting";
-  return is_left_out ? std::string{"requests wait for "} + cure_of_slow_node : no_quorum;
+  return is_left_out ? "the other members go on without this node until it is quick again" : no_quorum;
 }
 
 std::string node_condition::why_not_healthy() const {

@@ -26,6 +26,7 @@ struct node_facts {
   std::set<node_id> exhausted;                ///< Members at disk_level::exhausted.
   std::set<node_id> damaged;                  ///< Members that have last reported damage, such as lost keys.
   std::set<node_id> avoided_by;               ///< slow_report::avoided_by.
+  std::set<node_id> pausing;                  ///< slow_report::pausing.
   bool has_slow_links = false;                ///< slow_report::links is set.
 
   /// Empty if the member is fit or down.

@@ -44,7 +44,7 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
     const auto* member = known.find(node);
     if (member == nullptr || (x.cause.empty() && x.told == peer_pace::quick && x.lag.count() == 0))
       continue;
-    if (x.pace >= peer_pace::slow)
+    if (x.pace >= peer_pace::slow || x.keeps_pausing)
       report.members[node] = x.cause;
     else if (x.pace == peer_pace::probation && !known.roles.empty())
       report.members[node] = "on probation until it has been well for a while (last seen: " + x.cause + ")";
@@ -60,6 +60,8 @@ slow_report report_slow_peers(const ring& known, node_id self, const slow_peers&
       report.avoided_by.insert(node);
       avoiding.push_back(member->name);
       own_cause = x.cause.empty() ? own_cause : " (" + x.cause + ")";
+    } else if (x.pace < peer_pace::slow && x.keeps_pausing) {
+      report.pausing.insert(node);
     } else if (x.pace < peer_pace::slow && !x.is_left_to_peer && !x.is_own_pause &&
                x.lasting_delay > times.round_trip_max()) {
       distant.push_back(member->name);

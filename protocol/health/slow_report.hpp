@@ -11,6 +11,7 @@ struct slow_report {
   std::map<node_id, std::string> members; ///< The slow members, possibly this node, with the cause.
   std::set<node_id> avoided_by;           ///< The peers that go on without this node, if it has no majority besides.
   std::string links;                      ///< Not empty: leases fail on links that the cluster cannot do without.
+  std::set<node_id> pausing{};            ///< The peers that keep pausing, and that this node cannot do without.
   std::map<node_id, slow_peers::monotonic> since{}; ///< When each of the members began to count as slow.
 
   /// Everything in one line. Empty: nothing is slow.

@@ -61,6 +61,8 @@ std::string member_obstacle_to_stop(const ring& ring, const node_facts& facts,
       return m.name + " is drained";
     if (facts.avoided_by.contains(m.id))
       return m.name + " finds this node too slow";
+    if (facts.pausing.contains(m.id))
+      return "the process of " + m.name + " keeps pausing";
     if (!able.contains(m.id))
       return m.name + " has a new data directory, which is not admitted yet";
   }

@@ -4,9 +4,20 @@
 
 namespace crema::protocol {
 
+disk_pace::span disk_pace::last_pause(lease_instant now) const {
+  return asleep_ && now > asleep_->to + sync_times::limping_from / 2 ? span{asleep_->from, now} : pause_;
+}
+
+void disk_pace::on_awake(lease_instant now, std::optional<lease_instant> next) {
+  pause_ = last_pause(now);
+  asleep_ = next.transform([now](lease_instant due) { return span{now, due}; });
+}
+
 void disk_pace::on_sync(lease_instant began, lease_instant ended) {
   using seconds = std::chrono::duration<double>;
-  auto took = seconds{std::max<std::chrono::nanoseconds>(ended - began, std::chrono::microseconds{1})}.count();
+  auto pause = last_pause(ended);
+  auto paused = std::max<std::chrono::nanoseconds>(std::min(ended, pause.to) - std::max(began, pause.from), {});
+  auto took = seconds{std::max<std::chrono::nanoseconds>(ended - began - paused, std::chrono::microseconds{1})}.count();
   if (seconds_ == 0)
     window_began_ = began;
   seconds_ += took;

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <chrono>
+#include <optional>
 
 namespace crema::protocol {
 
@@ -30,11 +31,19 @@ public:
   static constexpr tunable_time probation_max{std::chrono::seconds{640}, 20000, 40000};
 
   void on_sync(lease_instant began, lease_instant ended);
+  /// A sign that this process runs. The time for which the next one is missed does not count for a sync.
+  /// @param next when that is due. Nothing: no more will come.
+  void on_awake(lease_instant now, std::optional<lease_instant> next);
   sync_times times() const { return {recent_, held_}; }
   /// True once per window while the disk is on probation: an idle disk needs syncs to show that it has recovered.
   bool probe_is_due(lease_instant now);
 
 private:
+  struct span {
+    lease_instant from{}, to{};
+  };
+  /// The last time for which this process has stood still. A sync can end before the next sign of life.
+  span last_pause(lease_instant now) const;
   void judge(lease_instant now);
 
   // The open window. A sync weighs as much as it lasts, because requests that come meanwhile wait for it too.
@@ -44,6 +53,8 @@ private:
   std::chrono::nanoseconds recent_{}, held_{};
   lease_instant last_limped_{}, last_probe_{};
   std::chrono::nanoseconds probation_{};
+  span pause_;
+  std::optional<span> asleep_; // From the last sign of life until the next is due.
 };
 
 } // namespace crema::protocol

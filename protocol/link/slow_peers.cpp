@@ -59,12 +59,16 @@ void slow_peers::on_awake(monotonic now, monotonic again_within) {
   awake_due_ = awake_due_ > now ? std::min(awake_due_, now + again_within) : now + again_within;
 }
 
+bool slow_peers::has_just_paused(const peer& p, monotonic now) {
+  return p.paused_at && now < *p.paused_at + pause_remembered;
+}
+
 void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const {
   const auto& x = p.last;
   auto has_paused = 2 * (sending_gap - interval_of(p)) > p.delay;
   p.paused_at = has_paused ? p.heard : p.paused_at;
   // A pause also holds up the heartbeats that the process had queued, which looks like a slow link.
-  if (!has_paused && !x.narrow_rate && p.paused_at && p.heard < *p.paused_at + pause_remembered)
+  if (!has_paused && !x.narrow_rate && has_just_paused(p, *p.heard))
     return;
   p.is_own_pause =
       !x.narrow_rate && !has_paused && p.heard < own_pause_ended_ + pause_remembered && 2 * own_pause_ > p.delay;
@@ -118,7 +122,7 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
     name_cause(p, gap, sending_gap);
   }
   if (x.leaves_verdict && (p.pace == peer_pace::quick || p.cause.empty()) && !p.slow.persists() && !p.is_own_pause &&
-      !(p.paused_at && now < *p.paused_at + pause_remembered))
+      !has_just_paused(p, now))
     p.cause = "the link is congested";
   auto is_new_silence = p.delay > limit * 3 / 2 && delay_before <= limit * 3 / 2;
   if (is_new_silence || (late && p.trial.lasts(now)))
@@ -239,6 +243,7 @@ std::map<node_id, slow_peers::verdict> slow_peers::on_tick(monotonic now, bool m
       x.lags_elsewhere = p.last.note.sees_lag && !sees_lag_;
       x.lasting_delay = p.slow.persists() ? p.late_delay : monotonic{};
       x.cause = p.cause;
+      x.keeps_pausing = p.slow.persists() && has_just_paused(p, now) && !p.last.narrow_rate;
       auto lags_by_own_pauses =
           x.lag.count() > 0 && x.lag < 2 * own_pause_ && own_pauses_recur_ && now < own_pause_ended_ + lag_report_min;
       x.is_own_pause = (p.is_own_pause && p.slow.persists()) || lags_by_own_pauses;

@@ -50,6 +50,7 @@ public:
     bool is_left_to_peer = false; ///< This node may be the slow one, and asks for the peer's verdict.
     std::string cause{};          ///< Empty while the peer is silent.
     bool is_own_pause = false;    ///< The cause is a pause of this node's process.
+    bool keeps_pausing = false;   ///< The link stays late, because the peer's process pauses.
     bool lags_elsewhere = false;  ///< A link of the peer to a third node lags, and no link of this node does.
 
     /// If both ends find each other slow, their majorities share a node, which relays their requests faster.
@@ -117,6 +118,7 @@ private:
   monotonic interval_of(const peer& p) const;
   monotonic limit_of(const peer& p) const;
   bool is_heard(const peer& p, monotonic now) const { return p.heard && now <= *p.heard + limits_.silence; }
+  static bool has_just_paused(const peer& p, monotonic now);
   /// Puts into words why the last heartbeat was late.
   /// @param gap the time since the heartbeat before it arrived. @param sending_gap the same for its departure.
   void name_cause(peer& p, monotonic gap, monotonic sending_gap) const;

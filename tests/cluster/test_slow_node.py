@@ -1,6 +1,7 @@
 """One host answers late: requests through the others do without it."""
 
 import math
+import threading
 import unittest
 
 from harness import SLOWNESS, ClusterCase, wait_until
@@ -73,6 +74,31 @@ class SlowLinks(ClusterCase):
                       "the node refuses its clients")
         self.late.clear()
         self.wait(lambda: not self.lagging(sound) and "slow" not in sound.status() and self.serves(slow), "the node is back")
+
+    def keep_pausing(self, node):
+        ended = threading.Event()
+
+        def run():
+            while not ended.wait(0.1):
+                node.pause()
+                ended.wait(0.8)
+                node.resume()
+        thread = threading.Thread(target=run)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(ended.set)
+
+    def test_a_pausing_node_is_still_named_when_the_cluster_needs_it(self):
+        sound, dying, pausing = self.start()
+        self.keep_pausing(pausing)
+        self.wait(lambda: "left out by n1, n2" in pausing.status().get("slow", ""), "the others go on without it")
+        dying.kill()
+
+        def names_the_pauses():
+            status = sound.status()
+            return self.serves(sound) and "n3 is slow: its process stalls" in status.get("slow", "") and "slow_links" not in status
+        self.wait(names_the_pauses, "the status names the cause")
+        self.assertNotIn("disk of n3", sound.ctl("status").stdout)
 
     def test_the_status_names_the_failover_time_for_links_that_are_all_slow(self):
         node = self.start()["n1"]

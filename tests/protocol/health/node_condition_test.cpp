@@ -151,7 +151,7 @@ TEST_F(NodeCondition, ALostMajorityIsNoReasonForARestart) {
 TEST_F(NodeCondition, ANodeThatIsLeftOutAsSlowIsNotReadyAlthoughItServesABucket) {
   facts.avoided_by = {b, c};
   EXPECT_EQ(now().no_quorum, "");
-  EXPECT_TRUE(now().why_not_ready().contains("to be quick again"));
+  EXPECT_TRUE(now().why_not_ready().contains("until it is quick again"));
   EXPECT_EQ(now().why_not_live(), "");
 }
 

@@ -117,6 +117,8 @@ TEST_F(StopCheck, NoNodeMayStopWhileTheLinksAreTooSlowForAFailover) {
   report(1, 1, 1);
   facts.has_slow_links = true;
   EXPECT_EQ(now(), reasons("", "the links are too slow for peers.failover_ms"));
+  facts.pausing = {c};
+  EXPECT_EQ(now(), reasons("", "the process of c keeps pausing"));
 }
 
 TEST_F(StopCheck, TheStateOfOthersDoesNotFailThisNodesPart) {

@@ -95,6 +95,20 @@ TEST_F(DiskPace, IgnoresOneLongSync) {
   EXPECT_FALSE(pace.probe_is_due(now));
 }
 
+TEST_F(DiskPace, APauseOfTheProcessIsNoTimeOfASync) {
+  for (auto timer_runs_first : {false, true}) {
+    for (int i = 0; i < 20; ++i, now += 600ms) {
+      pace.on_awake(now, now + 50ms);
+      if (timer_runs_first)
+        pace.on_awake(now + 600ms, now + 650ms);
+      pace.on_sync(now, now + 600ms);
+    }
+    EXPECT_FALSE(pace.times().is_limping());
+  }
+  pace.on_awake(now, std::nullopt);
+  EXPECT_LE(until_limping(600ms), 4s);
+}
+
 TEST_F(DiskPace, DoublesTheProbationAfterARelapse) {
   EXPECT_LE(until_limping(600ms), 4s);
   EXPECT_EQ(pace.times().recent, 600ms);
