@@ -57,14 +57,14 @@ void lease_keeper::forget_callers(lease_instant now) {
 
 std::chrono::nanoseconds lease_keeper::on_note(const lease_note& note) {
   std::chrono::nanoseconds lapse{};
-  if (!takes_part())
-    return lapse;
   auto now = env_->own_time();
-  if (note.what == lease_note::kind::lease_request) {
+  if (runs_ && note.what == lease_note::kind::lease_request) { // The status needs these while the disk hangs, too.
     callers_[note.from] = {note.epoch, now};
     env_->shared.write().leases.set_sync_times(
         note.from, {std::chrono::nanoseconds{note.sync_recent}, std::chrono::nanoseconds{note.sync_held}});
   }
+  if (!takes_part())
+    return lapse;
   auto response = env_->shared.write().leases.with([&](node_leases& x) {
     x.on_epoch(note.epoch);
     if (note.what == lease_note::kind::lease_request)
@@ -114,11 +114,11 @@ bool lease_keeper::on_time() {
                                 : "the disk is quick again",
                   .is_warning = limps});
   tells_all_ = tells_all_ || disk_limps_;
+  forget_callers(now);
   if (!takes_part()) {
     listened_to_.clear();
     return runs_;
   }
-  forget_callers(now);
   auto taken = env_->shared->leases.taken();
   auto due = env_->shared.write().leases.with([&](node_leases& x) {
     x.on_tick(now);

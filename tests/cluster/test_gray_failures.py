@@ -122,6 +122,15 @@ class SlowOwner(ClusterCase):
         wait_until(lambda: node.ask("SET", "other", 1) == "OK", SETTLES, "writes go on with the slow node")
         self.assertEqual(int(node.ask("GET", "k")), self.count)
 
+    def test_a_node_whose_disk_hangs_still_hears_of_the_other_disks(self):
+        cluster = self.start()
+        node = primary_of(cluster, cluster["n1"])
+        hanging, slow = [x for x in cluster if x is not node]
+        (cluster.directory / f"hold-{hanging.name}").touch()
+        self.write_until(node, lambda: hanging.name in lagging(node), "the hanging node is left out")
+        (cluster.directory / f"slow-{slow.name}").touch()
+        self.write_until(node, lambda: f"the disk of {slow.name} is slow" in hanging.ctl("status").stdout, "it hears of the slow disk")
+
     def test_a_slow_backup_is_left_out_once_and_returns_when_it_is_quick(self):
         cluster = self.start()
         node = primary_of(cluster, cluster["n1"])
