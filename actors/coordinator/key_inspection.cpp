@@ -46,6 +46,7 @@ private:
     dot_clock clock{}, writes{};
 
     bool has_told() const { return row.contains("holds"); }
+    bool is_complete() const { return has_told() && row["state"] == "complete"; }
     void take(result<inspect_reply> told) {
       if (!told)
         row["state"] = told.error().text;
@@ -138,15 +139,15 @@ private:
   }
 
   /// A few replicas that are cut off cannot tell whether they are current, and neither can any while W owners are
-  /// silent.
+  /// silent or incomplete.
   bool can_confirm() const {
-    auto told = count_if(members_, [](const member& x) { return x.is_owner && x.has_told(); });
-    auto silent = count_if(members_, [](const member& x) { return x.is_owner && !x.has_told(); });
-    if (told <= silent)
+    auto complete = count_if(members_, [](const member& x) { return x.is_owner && x.is_complete(); });
+    auto others = count_if(members_, [](const member& x) { return x.is_owner && !x.is_complete(); });
+    if (complete <= others)
       return false;
     return bucket_.has_primaries()
-               ? members_.front().has_told()
-               : std::cmp_less(silent, bucket_.least_write_quorum(static_cast<size_t>(told + silent)));
+               ? members_.front().is_complete()
+               : std::cmp_less(others, bucket_.least_write_quorum(static_cast<size_t>(complete + others)));
   }
 
   json row_of(const member& x) const {

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import shutil
 
 from feed_case import KINDS, SOON, FeedCase, buckets
 from harness import wait_until
@@ -47,6 +48,25 @@ class Replicas(FeedCase):
         cluster["n1"].ask("RPUSH", "outlier", "v" * 1_000_000, *[1] * 1000, db=4)
         self.assertAlmostEqual(cluster["n1"].ask("MEMORY", "USAGE", "outlier", db=4), 1_000_000, delta=10_000)
         self.assertIn("no such bucket", self.crema(cluster, "explain", "k", "--bucket", "none", code=1)[1])
+
+    def test_a_rebuilt_replica_does_not_confirm_a_stale_one(self):
+        cluster = self.cluster(partitions=8)
+        n1, n2, n3 = cluster
+        n2.kill()
+        self.write(n1, 0, [("SET", "k", "new")])
+        n1.terminate()
+        n3.terminate()
+        shutil.rmtree(n3.entry["data_dir"])
+        n2.start().wait_ready()
+        n3.start().wait_ready()
+
+        def rows():
+            return {x["node"]: x for x in replicas(n2, "k")["replicas"]}
+        wait_until(lambda: "holds" in rows()["n3"], SOON, "the rebuilt node answers")
+        self.assertNotIn("behind", rows()["n2"])
+        n1.start()
+        wait_until(lambda: rows()["n2"].get("behind") is False, SOON, "the replica is current")
+        self.assertEqual(rows()["n2"]["values"][0]["text"], "new")
 
     def test_the_verdict_tells_of_a_pause_of_the_clients(self):
         node = self.cluster(1)["n1"]

@@ -48,7 +48,7 @@ async function findLargest(bucket, goesOn) {
   table("largest", ["Key", "=Type", "#Elements", "#Size"], search.keys.map(
     x => [keyCell(bucket, x), x.type, x.elements === undefined ? "–" : number(x.elements),
           (x.elements === undefined ? "" : "~") + bytes(x.bytes)]), search.problem || "None.");
-  const extent = search.next || search.unread > 0 ? `the first ${many(search.examined, "key")}` : `all ${many(search.examined, "key")}`;
+  const extent = search.next || search.unread > 0 ? `the first ${many(search.examined, "key")}` : `the ${many(search.examined, "key")} of one replica`;
   $("examined").textContent = search.problem ? "" : `Among ${extent}, at ${clock(search.at)}. Large collections are estimated from samples.` +
     (search.unread > 0 ? ` ${many(search.unread, "partition")} could not be read.` : "") +
     (search.isFiltered ? " Keys that you may not read are left out, and can hide smaller ones." : "");
