@@ -11,8 +11,8 @@ struct scrubber::vnode_scrub {
   vnode_id vnode;
   std::optional<protocol::scrub_comparison> comparison; // Nothing in a strong bucket, where the primary compares.
   uint64_t expires_ms = 0;
-  bool partial = false;
-  std::set<node_id> logged; // Each repaired owner is logged once, however many of its ranges differ.
+  const char* gap = nullptr; // Why it is not compared with all owners, or not to the end.
+  std::set<node_id> logged;  // Each repaired owner is logged once, however many of its ranges differ.
 };
 
 namespace {
@@ -75,7 +75,8 @@ void scrubber::next_vnode() {
     return compare_at_primary(x, {}, 0);
   auto owners = complete_owners(ctx_.mirror(), x->vnode);
   auto here = std::find(owners.begin(), owners.end(), ctx_.env->self);
-  x->partial = owners.size() < ctx_.mirror().owners_of(x->vnode).size();
+  if (owners.size() < ctx_.mirror().owners_of(x->vnode).size())
+    x->gap = "an owner is absent or incomplete";
   if (here == owners.end() || owners.size() == 1)
     return finish_vnode(x);
   std::rotate(owners.begin(), here, here + 1);
@@ -83,8 +84,10 @@ void scrubber::next_vnode() {
 }
 
 void scrubber::finish_vnode(const scrub_ptr& x) {
+  constexpr uint64_t logged_max = 20;
   ++job_.vnodes_done;
-  job_.partial += x->partial ? 1 : 0;
+  if (x->gap != nullptr && ++job_.partial <= logged_max)
+    ctx_.env->log->warn("scrub of {} is incomplete: {}", place(x->vnode), x->gap);
   ctx_.soon([this, x] { go_on(x, [this] { next_vnode(); }); });
 }
 
@@ -113,9 +116,8 @@ void scrubber::perform(const scrub_ptr& x, step next) {
   case step::range_done:
     return end_range(x, x->comparison->finish_range());
   case step::give_up:
-    x->partial = true;
+    x->gap = "owners do not agree on a range";
     ++scrub_errors_;
-    ctx_.env->log->warn("scrub of {} is given up: owners do not agree on a range", place(x->vnode));
     return finish_vnode(x);
   case step::no_owners:
     return finish_vnode(x);
@@ -162,7 +164,7 @@ void scrubber::ask(const scrub_ptr& x, std::vector<std::pair<size_t, Request>> r
 }
 
 void scrubber::leave_out(const scrub_ptr& x, const std::map<size_t, std::string>& failed) {
-  x->partial = true;
+  x->gap = "an owner is left out";
   ++scrub_errors_;
   std::vector<size_t> owners;
   for (auto i = failed.rbegin(); i != failed.rend(); ++i) {
@@ -254,7 +256,7 @@ void scrubber::send_repairs(const scrub_ptr& x) {
 void scrubber::compare_at_primary(const scrub_ptr& x, const std::string& after, size_t tries) {
   constexpr std::chrono::seconds patience{10};
   auto give_up = [this, x] {
-    x->partial = true;
+    x->gap = "its primary has changed, or is busy";
     if (is_current(x))
       finish_vnode(x);
   };
@@ -269,7 +271,8 @@ void scrubber::compare_at_primary(const scrub_ptr& x, const std::string& after, 
       return ctx_.after(between_readings(tries + 1), [this, x, after, tries] {
         go_on(x, [this, x, after, tries] { compare_at_primary(x, after, tries + 1); });
       });
-    x->partial = x->partial || compared.partial;
+    if (compared.partial)
+      x->gap = "an owner is not in sync or has not answered, or no majority of the copies agrees";
     for (auto node : compared.wrong)
       ctx_.env->log->warn("scrub of {}: {} holds something else than the sound owners, and takes a new copy",
                           place(x->vnode), ctx_.env->name_of(node));

@@ -298,7 +298,8 @@ int repair(const ctl_options& options) {
   }
   std::cout << (options.json ? dump(all) : format_repairs(members));
   if (left_out && !options.json)
-    std::cerr << "not everything was compared: the log of each node says what was left out\n";
+    std::cerr << "not everything was compared: the log of each node names the first partitions that were left out. "
+                 "Repeat the repair when all members are up\n";
   // Busy keys are usual beside writers. But a member without room does not get the writes that it lacks.
   auto all_members = list_in(first->tree, "members");
   const auto* full = first_where(all_members, [](const auto& m) { return text_in(m, "disk") == "exhausted"; });

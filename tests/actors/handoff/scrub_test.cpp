@@ -188,6 +188,7 @@ TEST_F(Scrubs, GoOnWithoutAnOwnerThatDies) {
     EXPECT_EQ(order(at, kind::status)["state"], "finished");
     EXPECT_GT(order(at, kind::status)["partial"], 0U);
   }
+  EXPECT_TRUE(c_.log.str().contains("is incomplete: an owner is"));
   c_.start(2);
   c_.link_all();
   c_.run_for(milliseconds{3000});
