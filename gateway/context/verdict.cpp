@@ -306,7 +306,10 @@ private:
       return x.text.contains(cure) || (x.brief == cure.substr(0, cure.find(' ')) + " is slow" && !cure.contains(';'));
     };
     if (!cure.empty() && !is_dialling() && none_of(found_, is_said))
-      parts.push_back("waiting for " + cure);
+      parts.push_back((parts.empty() && !text_in(strong, "not_in_sync").empty()
+                           ? "some copies are missing, and wait for "
+                           : "waiting for ") +
+                      cure);
     return joined(parts, "; ");
   }
 
@@ -366,6 +369,8 @@ private:
     fails_everywhere_ = failing_.size() == buckets.size();
     for (const auto& [trouble, names] : by_trouble)
       found_.push_back({level::warning, "", buckets_in_words(names, buckets.size()) + ": " + trouble});
+    if (auto fills = copies_to_fill(); !failing_.empty() && !fills.empty())
+      found_.push_back({level::warning, "", "incomplete copies do not count for a quorum" + fills});
     if (!short_of_copies.empty() && !lacks_members_ && !has_full_disk())
       add(level::warning, "some replicas are behind",
           "some copies of " + buckets_in_words(short_of_copies, buckets.size()) + " do not count yet" +

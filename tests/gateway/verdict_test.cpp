@@ -38,6 +38,14 @@ TEST_F(Verdict, SaysThatAllIsWellBesideNotes) {
   EXPECT_EQ(findings().at(0)["level"], "note");
 }
 
+TEST_F(Verdict, NamesARebuiltMemberAsACauseOfAnOutage) {
+  take_down(2);
+  status["members"][1]["copies_to_fill"] = 1024;
+  EXPECT_FALSE(findings().dump().contains("n2"));
+  status["buckets"][0]["unserved"] = true;
+  EXPECT_TRUE(findings().dump().contains("do not count for a quorum; n2 has at least 1024 left to fill"));
+}
+
 TEST_F(Verdict, WarnsOfTheEndOfACertificate) {
   status["members"][1]["certificate_left_ms"] = 3 * 86'400'000;
   EXPECT_EQ(first_line(), "warning: the certificate of n2 expires in 3 d 0 h; all buckets still serve");
