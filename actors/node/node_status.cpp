@@ -159,9 +159,11 @@ nlohmann::json status_json(node_self self) {
       members.back()["unfit"] = std::move(fault);
     if (const auto* since = find_value(st.unfit_since, m.id))
       members.back()["unfit_ms"] = in_ms(now - *since);
-    if (const auto* since = find_value(st.limping_since, m.id); since != nullptr && p.up)
-      members.back().update({{"slow_sync_ms", in_ms(st.env->shared->leases.sync_times_of(m.id).held)},
-                             {"slow_disk_ms", in_ms(now - *since)}});
+    auto disk = st.env->shared->leases.sync_times_of(m.id);
+    if (const auto* since = find_value(st.limping_since, m.id); since != nullptr && p.up && disk.is_limping())
+      members.back().update({{"slow_sync_ms", in_ms(disk.held)},
+                             {"slow_disk_ms", in_ms(now - *since)},
+                             {"disk_on_probation", !disk.is_slow_now()}});
     if (p.via)
       members.back()["via"] = st.env->name_of(*p.via);
     if (m.is_vacated())

@@ -9,7 +9,10 @@
 namespace crema {
 
 std::string obstacle_of(const node_state& st, node_id owner) {
-  if (auto disk = st.env->shared->leases.sync_times_of(owner); disk.is_limping())
+  auto disk = st.env->shared->leases.sync_times_of(owner);
+  if (disk.is_limping() && !disk.is_slow_now())
+    return fmt::format("the disk of {} to end its probation", st.env->name_of(owner));
+  if (disk.is_limping())
     return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
                        st.env->name_of(owner), disk.held / std::chrono::milliseconds{1});
   if (owner != st.env->self && st.env->shared->leases.pace_of(owner).peer != protocol::peer_pace::quick)

@@ -181,6 +181,10 @@ private:
     lacks_members_ = lacks_members_ || m.contains("unfit") || m.contains("slow");
     if (m.contains("unfit"))
       add(level::warning, name + " is unfit", text_in(m, "unfit"), age_in(m, "unfit_ms"));
+    else if (field_in(m, "disk_on_probation") == true)
+      add(level::warning, "the disk of " + name + " was slow",
+          fmt::format("its syncs took up to {} ms, and it is on probation until it has been quick for a while",
+                      number_in(m, "slow_sync_ms")));
     else if (m.contains("slow_sync_ms"))
       add(level::warning, "the disk of " + name + " is slow",
           fmt::format("its syncs have taken up to {} ms", number_in(m, "slow_sync_ms")), age_in(m, "slow_disk_ms"));

@@ -142,6 +142,7 @@ class SlowOwner(ClusterCase):
         self.write_until(node, lambda: self.count > written + 200, "writes go on")
         self.assertEqual(node.status()["epoch"], epoch, "the roles do not flap")
         switch.unlink()
+        self.write_until(node, lambda: f"the disk of {slow.name} was slow" in node.ctl("status").stdout, "the status tells of the recovery")
         self.write_until(node, lambda: not lagging(node), "the node is in sync again")
 
     def test_slow_disks_that_stay_in_sync_are_named(self):

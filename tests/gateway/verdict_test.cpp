@@ -106,6 +106,8 @@ TEST_F(Verdict, NamesASlowDiskInItsFirstLine) {
       "the disk of n2 to be quick again (a sync took 233 ms), or the node to be replaced";
   status["members"][1]["slow_sync_ms"] = 233;
   EXPECT_EQ(first_line(), "warning: the disk of n2 is slow; all buckets still serve");
+  status["members"][1]["disk_on_probation"] = true;
+  EXPECT_EQ(first_line(), "warning: the disk of n2 was slow; all buckets still serve");
 }
 
 TEST_F(Verdict, DoesNotVouchForThePartitionsOfADamagedMember) {

@@ -44,6 +44,8 @@ function stateOf(m) {
     return ["bad", "unfit_ms" in m ? `✕ unfit for ${duration(m.unfit_ms)}` : "✕ unfit"];
   if (m.slow)
     return ["warn", "! slow"];
+  if (m.disk_on_probation)
+    return ["warn", "! disk on probation"];
   if ("slow_disk_ms" in m)
     return ["warn", `! slow disk for ${duration(m.slow_disk_ms)}`];
   const also = (m.change !== "member" ? `, ${m.change}` : "") + (m.drained ? ", drained" : "");
