@@ -139,7 +139,8 @@ class ServeTools(ClusterCase):
             lacking = [x["name"] for x in status["buckets"] if x["copies_live"] < x["copies_wanted"]]
             return lacking == ["notes"] and f"waiting for {name} to catch up" in status["safety"]
         for node in others:
-            wait_until(lambda node=node: is_awaited_for_the_notes_alone(node), GROWS_WITHIN, "the safety line names the node")
+            wait_until(lambda node=node: node.sees(name, "up") and is_awaited_for_the_notes_alone(node), GROWS_WITHIN,
+                       "the safety line names the node")
             self.assertRegex(node.ctl("status").stdout, rf"{name}\s+has\s+at\s+least\s+\d+\s+left")
         self.assertNotIn(SURVIVES, first.log_text())
 
